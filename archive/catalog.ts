@@ -1,4 +1,7 @@
-/** What an archive can restore, from the names of its objects (archive.md "Restoring"). */
+/**
+ * Works out what an archive can restore, using only the names of its objects (archive.md
+ * "Restoring").
+ */
 import { hex, type Zxid, zxid } from '../lib/wire/ids.ts'
 import { byDescent, type Descent, type Described } from './descent.ts'
 import { type Copy, type Named, parseKey, ROOT, type Segment } from './names.ts'
@@ -6,14 +9,20 @@ import type { HeaderFields } from './records.ts'
 import type { Listed } from './store.ts'
 import { isBeyond, type Target, timeText } from './target.ts'
 
-/** Full copies, and segments that continue from the first of them without a hole. */
+/**
+ * A period that can be restored: full copies, and the segments that follow the first copy without a
+ * hole.
+ */
 export interface Window {
   readonly timeline: string
-  /** Oldest first. */
+  /** The full copies, oldest first. */
   readonly copies: readonly [Copy, ...Copy[]]
-  /** See `momentsOf`. */
+  /** Returns the time that a copy represents. See `momentsOf`. */
   readonly momentMs: (copy: Copy) => number
-  /** By `after`. They may overlap, because two archivers may write at the same time. */
+  /**
+   * The segments, sorted by `after`. They may overlap, because two archivers may write at the same
+   * time.
+   */
   readonly segments: readonly Segment[]
   readonly last: Zxid
   readonly fromMs: number
@@ -23,27 +32,32 @@ export interface Window {
 interface Contents extends Described {
   readonly objects: readonly Named[]
   readonly bytes: number
-  /** Oldest first. A timeline has more than one only if objects are lost. */
+  /**
+   * The restorable windows, oldest first. A timeline has more than one only if objects were lost.
+   */
   readonly windows: readonly Window[]
   /** The newest time in the name of any object. */
   readonly untilMs: number
-  /** When the store last took an object of it, by the store's clock. */
+  /** When an object of the timeline was last written, by the store's clock. */
   readonly writtenMs: number
-  /** Which objects are lost. */
+  /** Descriptions of the objects that are missing. */
   readonly holes: readonly string[]
-  /** Transactions were archived after the end of the last window. */
+  /** True if transactions were archived after the end of the last window. */
   readonly isEndLost: boolean
 }
 
 export interface Timeline extends Contents, Descent {
-  /** The count in its last copy. Known only if a person may have to choose between timelines. */
+  /**
+   * The number of znodes in its last copy. It is read only if the user may have to choose between
+   * timelines.
+   */
   readonly znodes?: number | undefined
 }
 
 export interface Catalog {
   readonly location: string
   readonly listed: ReadonlyMap<string, Listed>
-  /** Those that hold data, or did. Successors come after their predecessors. */
+  /** The timelines that hold data, or once did. Successors come after their predecessors. */
   readonly timelines: readonly Timeline[]
   /** Timelines whose first copy is not complete. */
   readonly unfinished: readonly Timeline[]
@@ -60,7 +74,10 @@ export interface Chain {
   readonly segments: readonly Segment[]
 }
 
-/** `headers` has the readable records, by the name of their timeline. */
+/**
+ * Builds the catalog from a listing. `headers` has the records that could be read, by timeline
+ * name.
+ */
 export function catalogOf(
   location: string,
   objects: readonly Listed[],
@@ -86,7 +103,7 @@ export function catalogOf(
   return { location, listed, timelines: all.filter(hasBegun), unfinished, strays }
 }
 
-/** The archive after the deletion of these keys. */
+/** Returns the catalog as it would be after these keys were deleted. */
 export function catalogWithout(catalog: Catalog, gone: ReadonlySet<string>): Catalog {
   const rest = [...catalog.listed.values()].filter(({ key }) => !gone.has(key))
   const headers = new Map(catalog.timelines.map(({ name, header }) => [name, header]))
@@ -108,7 +125,10 @@ interface Growing extends Window {
 /** The objects of one timeline, sorted by key, and so by zxid within each kind. */
 type Found = ReadonlyMap<Named, Listed>
 
-/** A copy or a mark reaches no further than its upload, even if its name has a later time. */
+/**
+ * Returns the latest time that an object covers. A copy or a mark covers nothing after its upload,
+ * even if its name has a later time.
+ */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
   const writtenMs = found.get(named)?.writtenMs || named.timeMs
@@ -117,8 +137,9 @@ function reachMs(named: Named, found: Found): number {
 }
 
 /**
- * The time for which each copy stands. Its name may have that of a clock that was behind. But it is
- * not older than a segment or a copy before it, by both that one's name and the store's clock.
+ * Returns the time that each copy represents. The time in its name may come from a clock that was
+ * behind. So a copy counts as no older than any segment or copy before it, as far as that object's
+ * name and the store's clock agree.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -188,7 +209,7 @@ function contentsOf(
   const folder = `${location}/${ROOT}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
-  // What comes next after a window shows that a part is lost.
+  // If any object starts after the end of a window, the part in between was lost.
   const starts = [
     ...segments.map(({ after }) => after),
     ...marks.map(mark => mark.zxid),
@@ -223,13 +244,13 @@ export function windowText({ copies: [first], last, fromMs, untilMs }: Window): 
   return `${timeText(fromMs)} to ${timeText(untilMs)} (${hex(first.zxid)} to ${hex(last)})`
 }
 
-/** The chains that lead to the target, the shortest first. */
+/** Returns the chains that lead to the target, shortest first. */
 export function chainsTo(window: Window, target: Target): readonly Chain[] {
   const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, window.momentMs(copy)))
   return copies.toReversed().map(copy => chainFrom(window, copy))
 }
 
-/** Without segments that add nothing to those before them. */
+/** Returns the chain that starts at a copy. Segments that add no new transactions are left out. */
 export function chainFrom({ segments }: Window, copy: Copy): Chain {
   let reached = copy.zxid
   const needed = segments.filter(({ last }) => {

@@ -1,4 +1,7 @@
-/** Which timeline a reader means (archive.md "Restoring"). Where that is open, it asks. */
+/**
+ * Chooses the timeline to restore from (archive.md "Restoring"). If that is ambiguous, the error
+ * asks the user to choose.
+ */
 import { hex } from '../lib/wire/ids.ts'
 import { type Catalog, type Timeline, type Window, windowText } from './catalog.ts'
 import { headsOf, lineOf } from './descent.ts'
@@ -7,9 +10,11 @@ import { isBeyond, type Target, targetText, timeText } from './target.ts'
 
 /** What the user has said about the timeline. */
 export interface Choice {
-  /** Only this one counts. */
+  /** The name of the only timeline to consider. */
   readonly timeline?: string | undefined
-  /** If the archive has timelines of this owner, only their lines count. */
+  /**
+   * If the archive has timelines of this owner, only those and their predecessors are considered.
+   */
   readonly owner?: string | undefined
 }
 
@@ -29,7 +34,7 @@ function lastWriteTime(window: Window | undefined): string {
   return lastMs === undefined ? `before ${timeText(window.fromMs)}` : `at ${timeText(lastMs)}`
 }
 
-/** The facts by which a person tells timelines apart. */
+/** Describes a timeline so that a user can tell it from the others. */
 export function timelineText(timeline: Timeline): string {
   const { name, bytes, znodes, end, windows } = timeline
   const facts = [
@@ -45,7 +50,7 @@ function question(what: string, timelines: readonly Timeline[]): ArchiveError {
   return new ArchiveError('target', `${what}; ${how}: ${timelines.map(timelineText).join(', or ')}`)
 }
 
-/** The timelines to search. Throws ArchiveError. */
+/** Returns the timelines to search. Throws ArchiveError if none matches the choice. */
 export function timelinesOf(
   { location, timelines }: Catalog,
   { timeline, owner }: Choice,
@@ -61,7 +66,7 @@ export function timelinesOf(
   throw question(`the archive has no timeline ${timeline}`, timelines)
 }
 
-/** The timeline with the newest state. Throws ArchiveError. */
+/** Returns the timeline with the newest state. Throws ArchiveError if there isn't exactly one. */
 export function newestOf(catalog: Catalog, choice: Choice): Timeline {
   const heads = headsOf(timelinesOf(catalog, choice))
   const [head] = heads
@@ -79,7 +84,10 @@ function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boo
   return target.kind === 'time' ? target.timeMs <= untilMs : target.zxid <= last
 }
 
-/** The window that holds the target. Throws ArchiveError, which lists the windows. */
+/**
+ * Returns the window that contains the target. Otherwise throws an ArchiveError that lists the
+ * windows.
+ */
 export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}): Window {
   const all = timelinesOf(catalog, choice)
   const timelines = target.kind === 'newest' ? [newestOf(catalog, choice)] : all
@@ -89,7 +97,7 @@ export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}):
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  // Both sides of a gap hold one time only if a clock was wrong.
+  // The same time can be on both sides of a gap only if a clock was wrong.
   const isAcrossGap =
     target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
   if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {

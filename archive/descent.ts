@@ -1,34 +1,40 @@
-/** Which timeline continues which (archive.md "Descent"). No clock orders them. */
+/** Works out which timeline continues which (archive.md "Descent"), without relying on clocks. */
 import { epochOf, type Zxid, zxid } from '../lib/wire/ids.ts'
 import type { HeaderFields } from './records.ts'
 
-/** What descent needs to know about a timeline. */
+/** The facts about a timeline from which its descent is worked out. */
 export interface Described {
   readonly name: string
-  /** Undefined: its records are lost or unreadable. */
+  /** The timeline's header, or undefined if its records are lost or unreadable. */
   readonly header: HeaderFields | undefined
   /** The lowest and the highest zxid that its objects name. */
   readonly start: Zxid
   readonly end: Zxid
-  /** The time of its last mark; 0: it has none. */
+  /** The time of its last mark, or 0 if it has none. */
   readonly markedMs: number
 }
 
 export interface Descent extends Described {
-  /** Above that of every timeline which the archive had at its beginning. */
+  /** A number that is higher than that of every timeline in the archive when this one began. */
   readonly generation: number
-  /** Equal for timelines that only gaps separate. There, equal zxids mean equal transactions. */
+  /**
+   * An id shared by timelines that are separated only by gaps. Within one history, equal zxids mean
+   * equal transactions.
+   */
   readonly history: string
   /** Its predecessors, and where each ended when this one began. */
   readonly follows: ReadonlyMap<string, Zxid>
 }
 
-/** Only a restore or a recovery gives such an epoch. */
+/** Only a restore or a recovery produces an epoch this high. */
 export const RESTORED_EPOCH_MIN = 10_000
-/** A second archiver of the parent may write its last mark after the successor began. */
+/** How long after a successor began a second archiver may still write a mark to the parent. */
 const LATE_MARK_MS = 15_000
 
-/** Archivers before owner records wrote only a parent, also one of another ensemble. */
+/**
+ * Whether the timeline has an owner record. Older archivers recorded only a parent, which could
+ * even belong to another ensemble.
+ */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
 }
@@ -49,7 +55,10 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
   return [...placed.values()].sort(compare)
 }
 
-/** Archivers of one ensemble must agree on the last timeline, also while both write. */
+/**
+ * Orders two timelines. The archivers of one ensemble must agree on the last one, even while both
+ * are writing.
+ */
 function compare(a: Descent, b: Descent): number {
   return (
     a.generation - b.generation ||
@@ -84,7 +93,7 @@ function descentOf(
   }
 }
 
-/** Whether `later` has taken the place of `earlier` in one line, which has not grown since. */
+/** Whether `later` is a successor of `earlier`, and `earlier` has not grown since. */
 export function succeeds(later: Descent, earlier: Descent): boolean {
   const owner = earlier.header?.owner
   if (later === earlier || (owner !== undefined && owner !== (later.header?.owner ?? owner)))
@@ -95,7 +104,10 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
   return later.end === earlier.end ? compare(later, earlier) > 0 : later.end > earlier.end
 }
 
-/** An idle parent that still serves adds no transaction, but marks. */
+/**
+ * Whether the parent's ensemble kept serving after this timeline began. An idle ensemble adds no
+ * transactions, but its archiver still writes marks.
+ */
 function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   if (header?.parent?.timeline !== name) return false
   return (
@@ -103,19 +115,21 @@ function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   )
 }
 
-/** The timeline with which a person has taken the archive from this one. */
+/** Returns the timeline that replaced the named one when a user took the archive over. */
 export function replacementOf<T extends Descent>(all: readonly T[], name: string): T | undefined {
   return all.findLast(({ header }) => header?.replaces?.includes(name))
 }
 
-/** The ends of all lines. More than one is a fork. */
+/**
+ * Returns the timelines that have no successor. If there is more than one, the archive has forked.
+ */
 export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
   const replaced = new Set(all.flatMap(({ header }) => header?.replaces ?? []))
   const open = all.filter(({ name }) => !replaced.has(name))
   return open.filter(each => !open.some(other => succeeds(other, each)))
 }
 
-/** The timeline, its predecessors, and the others of its history. */
+/** Returns the timeline, its predecessors, and the other timelines of the same history. */
 export function lineOf<T extends Descent>(all: readonly T[], last: T): readonly T[] {
   return all.filter(each => each.history === last.history || succeeds(last, each))
 }

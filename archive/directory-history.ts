@@ -1,4 +1,7 @@
-/** The history in the data directory of a member, ours or Apache's. No file is changed. */
+/**
+ * Reads past states from the data directory of a zkcluster or Apache member, without changing any
+ * file.
+ */
 import { InvariantError } from '../lib/base/invariant.ts'
 import type { Log } from '../lib/base/ports.ts'
 import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../lib/wire/ids.ts'
@@ -81,7 +84,9 @@ export class DirectoryHistory implements History {
     return await this.#restore(target, scope, target.zxid)
   }
 
-  /** Refuses a log that ends before a transaction of which other files know. */
+  /**
+   * Returns the newest state. Fails if other files show that the log lacks its last transactions.
+   */
   async #newest(scope: Scope): Promise<State> {
     const { disk, snapshots, logs } = this.#of
     // A running member writes its log first, so the log is read last.
@@ -92,7 +97,7 @@ export class DirectoryHistory implements History {
     if (file !== undefined && logged < file.zxid) {
       throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
     }
-    // A member begins a log file with the first write after each snapshot.
+    // Every snapshot is followed by a new log file, which the member starts at its next write.
     const newestLog = (await this.#logStarts()).at(-1) ?? NO_ZXID
     if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
@@ -106,7 +111,10 @@ export class DirectoryHistory implements History {
     throw damaged(logs, `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`)
   }
 
-  /** A crash, a standalone run or a wrong clock leaves the same signs, so they only warn. */
+  /**
+   * Warns if the files seem to be a bad copy. It is only a warning, because a crash, a standalone
+   * run or a wrong clock leaves the same signs.
+   */
   async #warnOfBadCopy({ zxid: logged, untilMs }: End, hasCommit: boolean): Promise<void> {
     const { disk, snapshots, logs, warn } = this.#of
     const accepted = await readEpoch(disk, snapshots, EPOCH_FILES.accepted).catch(() => undefined)
@@ -129,7 +137,7 @@ export class DirectoryHistory implements History {
       )
   }
 
-  /** Snapshots have no time, so the log has to tell. */
+  /** Returns the state at a time. Snapshots carry no time, so it is looked up in the log. */
   async #atTime(target: Target, scope: Scope): Promise<State> {
     const { logs, warn } = this.#of
     let last: Pick<Txn, 'zxid' | 'timeMs'> | undefined
@@ -149,7 +157,7 @@ export class DirectoryHistory implements History {
     }
     const state = await this.#newest(scope)
     const end = `the log in ${logs} ends at ${hex(last.zxid)} (${timeText(last.timeMs)})`
-    // The member has written meanwhile.
+    // Check whether the running member has written more in the meantime.
     if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
       return await this.#atTime(target, scope)
     }
@@ -160,7 +168,9 @@ export class DirectoryHistory implements History {
     return state
   }
 
-  /** Uses no snapshot after `upTo`. `named` is the target as the user gave it. */
+  /**
+   * Restores the target, using no snapshot after `upTo`. `named` is the target as the user gave it.
+   */
   async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<State> {
     const files = await this.#snapshots()
     const zxids = files.map(file => file.zxid)
@@ -183,7 +193,10 @@ export class DirectoryHistory implements History {
     throw firstDamage ?? outside(named, `${this.#of.snapshots} holds ${held}`)
   }
 
-  /** Undefined if the snapshot shows transactions beyond the target. */
+  /**
+   * Loads a snapshot and replays the log. Returns undefined if the snapshot already contains
+   * transactions beyond the target.
+   */
   async #replay(
     file: SnapshotFile,
     target: Target,
@@ -217,14 +230,17 @@ export class DirectoryHistory implements History {
     } catch (error) {
       throw isDamage(error) ? this.#mixed(error.message) : error
     }
-    // The digest of a whole tree has covered all that was applied.
+    // With a whole tree, the digest has already verified everything that was applied.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
     return { database, timeMs: replay.timeMs, timeline: undefined }
   }
 
-  /** Replays the log once more, for the znodes of the witnesses. */
+  /**
+   * Checks for missing transactions at changes of the epoch. It replays the log again, for only the
+   * znodes that the witnesses change.
+   */
   async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
     const last = seams.at(-1)
@@ -265,7 +281,10 @@ export class DirectoryHistory implements History {
     return listSnapshots(this.#of.disk, this.#of.snapshots)
   }
 
-  /** Snapshots alone would give an old state that looks whole. */
+  /**
+   * Returns the first zxid of each log file. Logs are required, because snapshots alone would give
+   * an old state that looks complete.
+   */
   async #logStarts(): Promise<readonly Zxid[]> {
     const files = await listLogs(this.#of.disk, this.#of.logs)
     if (files.length === 0) throw this.#noLog()
@@ -276,7 +295,10 @@ export class DirectoryHistory implements History {
     return new ArchiveError('target', `${this.#of.logs} holds no transaction log; ${NAME_THE_LOGS}`)
   }
 
-  /** An older snapshot would not help: the first one is empty, and fits the log of any ensemble. */
+  /**
+   * The error for files of different ensembles. Falling back to an older snapshot would hide it,
+   * because the first snapshot is empty and fits any log.
+   */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`
     return new ArchiveError('target', `${what}; ${remedy}`)
@@ -305,7 +327,8 @@ export class DirectoryHistory implements History {
         return
       } catch (error) {
         if (!(error instanceof StorageError)) throw error
-        // A member may have written while its log was read. Damage stays in the same place.
+        // A member may have written while its log was read. Real damage fails at the same place in
+        // every attempt.
         if (next === from && attempt > 1) throw converted(error)
         from = next
       }

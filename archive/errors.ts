@@ -1,8 +1,9 @@
-/** What can go wrong with an archive. Messages name the object, and are meant for users. */
+/** The errors of an archive. Their messages name the object, and are meant for users. */
 
 /**
- * `store`: the store did not answer or refused, so another attempt may succeed. `damaged`: an
- * object is missing, foreign or unreadable. `target`: the archive does not hold that moment.
+ * The kinds of errors. `store` means that the store refused or didn't answer, so a retry may
+ * succeed. `damaged` means that an object is missing, unreadable or from another archive. `target`
+ * means that the archive doesn't contain the requested moment.
  */
 type ArchiveErrorKind = 'store' | 'damaged' | 'target'
 

@@ -1,6 +1,6 @@
 /**
- * One link to a leader, as an observer without an id (quorum.md "Discovery and synchronisation").
- * It promises no epoch and stores nothing, so it has no effect on elections.
+ * Follows a leader over one connection, as an observer without an id (quorum.md "Discovery and
+ * synchronisation"). It promises no epoch and stores nothing, so it has no effect on elections.
  */
 
 import { epochOf, hex, makeZxid, NO_ZXID, type Zxid } from '../lib/wire/ids.ts'
@@ -31,12 +31,17 @@ import { NEWEST } from './target.ts'
 /** The end of a timeline. */
 export interface Tip {
   readonly zxid: Zxid
-  /** The last transaction, and the zxid before it. Undefined: the timeline ends with a copy. */
+  /**
+   * The last transaction, and the zxid before it. It is undefined if the timeline ends with a copy.
+   */
   readonly last: { readonly entry: Uint8Array; readonly after: Zxid } | undefined
   readonly ensemble: string | undefined
 }
 
-/** The leader's history does not continue the tip. Only a full copy helps. */
+/**
+ * Thrown when the leader's history doesn't continue the archived one, so that a new full copy is
+ * needed.
+ */
 export class HistoryBreak extends Error {
   override readonly cause: Cause
 
@@ -46,34 +51,40 @@ export class HistoryBreak extends Error {
   }
 }
 
-/** The leader's tree at one transaction. Nothing changes it any more. */
+/** A tree received from the leader, exact at one transaction and no longer modified. */
 export interface ReceivedTree {
   readonly database: Database
-  /** The time of its last transaction; 0: unknown. */
+  /** The time of its last transaction, or 0 if that is unknown. */
   readonly timeMs: number
 }
 
 export interface FollowerEvents {
   send(packet: QuorumPacket): void
   /**
-   * The next transaction after the tip or the tree. Before `upToDate` it may still be lost. The
-   * bytes stay unchanged.
+   * Delivers the next transaction after the tip or the tree. Until `upToDate`, it may be
+   * uncommitted. The callee may keep the bytes.
    */
   transaction(zxid: Zxid, entry: Uint8Array): void
-  /** A quorum follows the leader, so all that it has sent is committed. */
+  /** Reports that the leader has a quorum, so everything that it has sent is committed. */
   upToDate(tree: ReceivedTree | undefined): void
 }
 
-/** Without ancestry, a zkcluster leader sends a whole tree to each unknown learner. */
+/**
+ * The protocol extensions that the archiver offers. Without `ancestry`, a zkcluster leader sends a
+ * whole tree to every unknown learner.
+ */
 const FEATURES = Feature.ancestry | Feature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
 /** INFORMANDACTIVATE begins with the id of the next leader. */
 const LEADER_ID_BYTES = 8
 const LEADER = 'the leader'
 
-/** Methods throw HistoryBreak, or another error after which the link is useless. */
+/**
+ * The learner's side of the protocol. Its methods throw HistoryBreak or another error, and the link
+ * must then be closed.
+ */
 export class Follower {
-  /** -1 until the leader has answered. */
+  /** The leader's epoch, or -1 until the leader has answered. */
   epoch = -1
   ensemble: string | undefined = undefined
   /** The leader's server lines. */
@@ -82,7 +93,9 @@ export class Follower {
   readonly #tip: Tip | undefined
   readonly #events: FollowerEvents
   #reached: Zxid
-  /** The first transaction must be this one, which the archive has already. */
+  /**
+   * The last archived transaction, if the leader must send it again as proof of the same history.
+   */
   #overlap: Uint8Array | undefined = undefined
   /** The last transaction on this link. */
   #previous: Uint8Array | undefined = undefined
@@ -92,21 +105,24 @@ export class Follower {
   #replay: Replay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
-  /** Without a tip it asks for the whole tree. */
+  /** Without a tip, the follower asks for the whole tree. */
   constructor(tip: Tip | undefined, events: FollowerEvents) {
     this.#tip = tip
     this.#events = events
     this.#reached = tip?.zxid ?? UNUSED_ZXID
   }
 
-  /** `serverId` is negative, and differs from that of other links. */
+  /** Sends the first packet. `serverId` must be negative, and different for each open link. */
   open(serverId: bigint): void {
     const info = { serverId, protocolVersion: LEARNER_PROTOCOL_VERSION, features: FEATURES }
     const data = encodeLearnerInfo({ ...info, configVersion: 0n, ensembleId: NO_ID })
     this.#send(PacketType.observerInfo, NO_ZXID, data)
   }
 
-  /** The tree of a SNAP. It is fuzzy until UPTODATE, which follows all that it can show. */
+  /**
+   * Receives the tree of a SNAP. The tree is fuzzy until UPTODATE, which comes after every
+   * transaction that the tree may contain.
+   */
   onSnapshot(zxid: Zxid, database: Database): void {
     database.lastZxid = zxid
     this.#replay = new Replay(database, NEWEST)
@@ -150,8 +166,9 @@ export class Follower {
   }
 
   /**
-   * Equal zxids do not prove equal histories. A zkcluster leader names its ensemble. Any other is
-   * asked for the last archived transaction again. Without either proof a whole tree is needed.
+   * Checks that the leader continues our history, which equal zxids don't prove. A zkcluster leader
+   * sends the identity of its ensemble, and any other leader is asked to repeat the last archived
+   * transaction. Without either proof, the archiver needs a whole tree.
    */
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)
@@ -192,7 +209,8 @@ export class Follower {
   }
 
   #onTransaction(zxid: Zxid, entry: Uint8Array): void {
-    // Apache's leader repeats what it commits while the synchronisation begins.
+    // Skip duplicates. Apache's leader sends a transaction twice if it commits it as the
+    // synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
     if (overlap !== undefined && !isSameTxn(entry, overlap)) {
@@ -229,8 +247,9 @@ export class Follower {
 }
 
 /**
- * Apache's `/commands/restore` replaces the tree of a running leader without a transaction. The
- * archiver holds no tree, but a transaction that changes no znode must repeat the last digest.
+ * Detects that the leader's tree was replaced. Apache's `/commands/restore` replaces the tree of a
+ * running leader without a transaction. The archiver holds no tree, but a transaction that changes
+ * no znode must repeat the last digest.
  */
 function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
   const type = typeOf(entry)

@@ -1,4 +1,4 @@
-/** The past of an ensemble, as an archive or a data directory holds it. */
+/** The interface for reading past states of an ensemble, from an archive or a data directory. */
 import type { Zxid } from '../lib/wire/ids.ts'
 import type { Txn } from '../lib/wire/records/txn.ts'
 import type { Database } from '../node/tree/database.ts'
@@ -8,40 +8,46 @@ import type { Target } from './target.ts'
 /** The ensemble at one moment. */
 export interface State {
   readonly database: Database
-  /** The time of the last transaction, or of the full copy if none followed it. 0: unknown. */
+  /**
+   * The time of the last transaction, or of the full copy if none followed it. It is 0 if unknown.
+   */
   readonly timeMs: number
   readonly timeline: string | undefined
-  /** Only an archive knows it. */
+  /** Where the state came from. It is known only for archives. */
   readonly origin?: Origin | undefined
 }
 
-/** The ensemble that had a state. */
+/** The ensemble that a state came from. */
 export interface Origin {
   /** Names the timeline and its owner. */
   readonly text: string
   readonly owner: string | undefined
-  /** Quorum ports of that ensemble and of its successors. */
+  /** The quorum addresses of that ensemble and of its successors. */
   readonly members: readonly string[]
 }
 
-/** How far a history reaches now. */
+/** The current end of a history. */
 export interface End {
   readonly zxid: Zxid
   readonly untilMs: number
 }
 
 export interface Reader {
-  /** A stretch without a gap begins. Nothing is known about the time before it. */
+  /** Starts a run of transactions without a gap. Nothing is known about the time before it. */
   begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */
   take(txn: Txn): void
 }
 
-/** Calls reject with ArchiveError, and never return a part of what was asked. */
+/**
+ * A source of past states. Its methods reject with ArchiveError, and never return partial results.
+ */
 export interface History {
   /** Without a scope, the state has the whole tree. */
   stateAt(target: Target, scope?: Scope): Promise<State>
   end(): Promise<End>
-  /** Shows the transactions, oldest first. Those before `sinceMs` may be left out. */
+  /**
+   * Passes the transactions to the reader, oldest first. Those before `sinceMs` may be left out.
+   */
   read(reader: Reader, sinceMs?: number): Promise<void>
 }

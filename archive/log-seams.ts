@@ -1,21 +1,21 @@
 /**
- * Finds transactions that a log lacks before a new epoch. Zxids do not show that, because the first
- * one of an epoch may follow any other. But a transaction changes the leader's digest by as much as
- * it changes its own znodes. So these few znodes are enough for the check.
+ * Finds transactions that a log lacks before a new epoch. Zxids can't reveal that, because the
+ * first zxid of an epoch may follow any other. But a transaction changes the leader's digest by as
+ * much as it changes its own znodes. So these few znodes are enough for the check.
  */
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import { follows } from '../node/storage/recovery.ts'
 
-/** A change of the epoch, and the first transaction after it that has a digest. */
+/** A change of the epoch, with its witness: the first transaction after it that has a digest. */
 export interface Seam {
   readonly after: Zxid
   readonly next: Zxid
   readonly witness: Zxid
   /** The znodes that the witness changes. */
   readonly paths: readonly string[]
-  /** By how much the leader's digest has changed, in 64 unsigned bits. */
+  /** The change in the leader's digest, as an unsigned 64-bit number. */
   readonly difference: bigint
 }
 
@@ -40,7 +40,7 @@ export class SeamFinder {
   #digest: bigint | undefined
   #open: Pick<Seam, 'after' | 'next'> | undefined = undefined
 
-  /** `digest`: of the whole tree at `start`, if it is known. */
+  /** `digest` is the digest of the whole tree at `start`, if it is known. */
   constructor(start: Zxid, digest: bigint | undefined) {
     this.#last = start
     this.#digest = digest

@@ -2,15 +2,18 @@
 import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'
-/** Apart from the timelines, so that one request shows a new owner. */
+/**
+ * The folder of the owner records. It is separate from the timelines, so that one request reveals a
+ * new owner.
+ */
 export const OWNERS = 'owners/'
 
-/** The tree after the transaction `zxid`. */
+/** A full copy of the tree after the transaction `zxid`. */
 export interface Copy {
   readonly kind: 'copy'
   readonly timeline: string
   readonly zxid: Zxid
-  /** No transaction in the copy is later. */
+  /** The time of the copy. None of its transactions is later. */
   readonly timeMs: number
 }
 
@@ -24,7 +27,7 @@ export interface Segment {
   readonly timeMs: number
 }
 
-/** Says that nothing followed `zxid` until `timeMs`. */
+/** A mark records that there was no transaction after `zxid` until `timeMs`. */
 export interface Mark {
   readonly kind: 'mark'
   readonly timeline: string
@@ -32,7 +35,7 @@ export interface Mark {
   readonly timeMs: number
 }
 
-/** The snapshot of a copy. It counts only with its manifest, which has the copy's own name. */
+/** The snapshot of a copy. It is valid only together with its manifest. */
 export type CopyData = Omit<Copy, 'kind'> & { readonly kind: 'data' }
 
 export interface Header {
@@ -40,7 +43,10 @@ export interface Header {
   readonly timeline: string
 }
 
-/** The header again. It can be added to a timeline, and outlasts the loss of that folder. */
+/**
+ * A second copy of a timeline's header. It can be added to an existing timeline, and survives the
+ * loss of the timeline's folder.
+ */
 export interface OwnerRecord {
   readonly kind: 'owner'
   readonly timeline: string
@@ -48,7 +54,10 @@ export interface OwnerRecord {
 
 export type Named = OwnerRecord | Header | Copy | CopyData | Segment | Mark
 
-/** The time in the name is only for people. `random` has 31 bits. */
+/**
+ * Creates the name of a timeline. The time in it is only for human readers, and `random` has 31
+ * bits.
+ */
 export function timelineName(wallMs: number, random: number): string {
   const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')
   return `${time}-${random.toString(16).padStart(8, '0')}`
@@ -82,7 +91,7 @@ function digits(value: Zxid): string {
 const KEY = /^(?:timelines|owners)\/(\d{8}T\d{6}Z-[0-9a-f]{8})[/.](.+)$/
 const NAME = /^(copies|segments|marks)\/([0-9a-f]{16})(?:-([0-9a-f]{16}))?-(\d{13})\./
 
-/** Undefined for an object that no archiver wrote. */
+/** Parses the key of an object. Returns undefined if no archiver would write that key. */
 export function parseKey(key: string): Named | undefined {
   const [, timeline, rest = ''] = KEY.exec(key) ?? []
   if (timeline === undefined) return undefined

@@ -1,4 +1,4 @@
-/** Whether an ensemble may write to an archive (archive.md "Ownership"). */
+/** Decides whether an ensemble may write to an archive (archive.md "Ownership"). */
 import { epochOf, epochTimeMs, hex, type Zxid } from '../lib/wire/ids.ts'
 import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
 import { ownerText, timelineText } from './choice.ts'
@@ -8,17 +8,20 @@ import { timeText } from './target.ts'
 
 /** What the user has told the archiver. */
 export interface Claimant {
-  /** A name for the line of ensembles. On Kubernetes: `namespace/name`. */
+  /** A name that an ensemble shares with its successors. On Kubernetes, it is `namespace/name`. */
   readonly owner?: string | undefined
-  /** The last timeline of the line to replace. It acts once, because that ends the line. */
+  /**
+   * The last timeline of the line that the user wants to replace. The option works only once,
+   * because the take-over ends that line.
+   */
   readonly takeOver?: string | undefined
 }
 
 /** What a leader says about its ensemble. */
 export interface Identity {
-  /** Its quorum ports, as in a header. */
+  /** The ensemble's quorum addresses, in the format of a header. */
   readonly members: string
-  /** Apache's ensembles have none. */
+  /** The ensemble's id. Apache's ensembles have none. */
   readonly ensemble: string | undefined
   readonly epoch: number
 }
@@ -27,19 +30,28 @@ export interface Identity {
 export type Entry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
-  /** Its tree must still show that it descends from the line of `parent`. */
+  /** The ensemble may succeed `parent`, if its tree proves that it descends from that line. */
   | { readonly kind: 'successor'; readonly parent: Timeline }
 
-/** More than the elections during a gap. A restore raises the epoch by one for each second. */
+/**
+ * The most elections that are assumed to happen during a gap. A restore raises the epoch by far
+ * more, because it derives the epoch from the clock in seconds.
+ */
 const ELECTIONS_MAX = 100
-/** Between clocks that are synchronised, and for the whole seconds of an epoch. */
+/**
+ * The tolerance for comparing times. It covers the skew of synchronised clocks, and the rounding of
+ * an epoch to whole seconds.
+ */
 const OVERLAP_TOLERATED_MS = 5000
 
 export function hasIdentity({ header }: Timeline, { ensemble }: Identity): boolean {
   return ensemble !== undefined && header?.ensemble === ensemble
 }
 
-/** Without identities this is only likely. Transactions or the tree must confirm it. */
+/**
+ * Whether the ensemble seems to have written the timeline. Without ensemble ids this is only a
+ * guess, which the transactions or the tree must confirm.
+ */
 export function seemsWrittenBy(timeline: Timeline, identity: Identity): boolean {
   if (identity.ensemble !== undefined && timeline.header?.ensemble !== undefined) {
     return hasIdentity(timeline, identity)
@@ -48,7 +60,10 @@ export function seemsWrittenBy(timeline: Timeline, identity: Identity): boolean 
   return elections >= 0 && elections < ELECTIONS_MAX
 }
 
-/** Clones of an ensemble's disks have its identity and its zxids, but other addresses. */
+/**
+ * Whether the timeline's ensemble had entirely different addresses. That reveals a clone of its
+ * disks, which has the same identity and zxids.
+ */
 export function isElsewhere({ header }: Timeline, members: string): boolean {
   return header?.members?.split(',').every(each => !members.split(',').includes(each)) ?? false
 }
@@ -61,7 +76,10 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
   return headsOf(timelines).find(({ name }) => name === takeOver)
 }
 
-/** The timeline that the archiver tries to continue. Until a leader answers, it knows only `members`. */
+/**
+ * Returns the timeline that the archiver tries to continue. Until a leader answers, it knows only
+ * `members`.
+ */
 export function ownTimeline(
   catalog: Catalog,
   claimant: Claimant,
@@ -93,13 +111,13 @@ export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity
 }
 
 /**
- * Whether the ensemble of `parent` served on after this one was restored. Then this one is a copy,
- * also while the archiver of the original is away.
+ * Whether the ensemble of `parent` kept serving after this one was restored. If so, this ensemble
+ * is a copy rather than a successor, even while the original's archiver is down.
  */
 export function hasOutlived(parent: Timeline, identity: Identity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
   const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
-  // A folder has the clock of its archiver, which may have been ahead.
+  // In a folder, the upload time comes from the archiver's clock, which may have been ahead.
   const aliveMs = uploadedMs > nowMs + CLOCK_SKEW_MS ? transactionMs : uploadedMs
   const restoredMs = epochTimeMs(identity.epoch)
   return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
@@ -135,10 +153,13 @@ function endsOf(ends: Iterable<readonly [string, Zxid]>): Record<string, string>
   return Object.fromEntries(Array.from(ends, ([name, end]) => [name, hex(end)]))
 }
 
-/** The part of a header that places its timeline among the others. */
+/** The part of a header that relates its timeline to the others. */
 export type Placement = Omit<HeaderFields, 'began'>
 
-/** Places a timeline that follows `parent`. `isGap`: it holds the same history. */
+/**
+ * Returns the placement of a timeline that follows `parent`. `isGap` says that it continues the
+ * same history.
+ */
 export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: boolean): Placement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
@@ -150,12 +171,16 @@ export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: bool
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
     follows: endsOf(lineOf(timelines, parent).map(({ name, end }) => [name, end])),
-    // The record of the take-over expires before the timelines that it has replaced.
+    // List the replaced timelines again, because the record of the take-over expires before they
+    // do.
     replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
   }
 }
 
-/** Places a timeline that ends all lines. Only the line of `own`, its ensemble's, still expires. */
+/**
+ * Returns the placement of a timeline that takes the archive over and ends all lines. Of the old
+ * lines, only that of `own`, the same ensemble's earlier timeline, continues to expire.
+ */
 export function placeInstead(
   catalog: Catalog,
   head: Timeline,
@@ -167,7 +192,10 @@ export function placeInstead(
   return { ...placement, follows: own && placement.follows, replaces }
 }
 
-/** The owner record for a timeline that continues. It may have had none. */
+/**
+ * Returns the owner record for an existing timeline that this archiver continues. The timeline may
+ * not have had one before.
+ */
 export function adopted(
   timeline: Timeline,
   { owner, intervalMs }: Pick<HeaderFields, 'owner' | 'intervalMs'>,
@@ -179,7 +207,10 @@ export function adopted(
   return { ...header, ...descent, owner, intervalMs, pending: undefined }
 }
 
-/** A person has taken the archive over, or another archiver has begun a later timeline. */
+/**
+ * Whether the archiver must stop writing this timeline, because a user has taken the archive over
+ * or another archiver has begun a later one.
+ */
 export function mustLeave({ timelines }: Catalog, name: string, claimant: Claimant): boolean {
   if (replacementOf(timelines, name) !== undefined) return true
   const own = timelines.find(each => each.name === name)
@@ -189,7 +220,7 @@ export function mustLeave({ timelines }: Catalog, name: string, claimant: Claima
 
 export interface Fork {
   readonly message: string
-  /** Otherwise the other lines are from before owner records, and may have ended long ago. */
+  /** False if the other lines predate owner records, in which case they may have ended long ago. */
   readonly isContested: boolean
 }
 

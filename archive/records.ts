@@ -5,12 +5,16 @@ import { ArchiveError, damaged } from './errors.ts'
 import type { Copy, Header, Mark, OwnerRecord, Segment } from './names.ts'
 import { timeText } from './target.ts'
 
-/** Rises only if older readers would misread an object. They ignore unknown fields. */
+/**
+ * The format version. It rises only if older readers would misread an object, and they ignore
+ * unknown fields.
+ */
 const FORMAT = 1
 
 /**
- * Why a timeline began. `first`: the archive had none. `gap`: the leader no longer had the
- * transactions after its parent. `other-history`: the ensemble was created, restored or recovered.
+ * Why a timeline began. With `first`, the archive was empty. With `gap`, the leader no longer had
+ * the transactions that followed the parent. With `other-history`, the ensemble was newly created,
+ * restored or recovered.
  */
 export type Cause = 'first' | 'gap' | 'other-history'
 
@@ -24,26 +28,38 @@ export interface HeaderFields {
   readonly parent?:
     | { readonly timeline: string; readonly zxid: string; readonly time: string }
     | undefined
-  /** The zxid of its first copy. Archivers without owner records wrote no field from here on. */
+  /**
+   * The zxid of its first copy. Archivers that predate owner records wrote neither this field nor
+   * the following ones.
+   */
   readonly firstZxid?: string | undefined
   readonly owner?: string | undefined
-  /** Quorum ports, for messages. */
+  /** The ensemble's quorum addresses. */
   readonly members?: string | undefined
-  /** Tells another archiver after which silence this one has stopped. */
+  /**
+   * The archiver's interval, from which another archiver can tell how long a silence means that it
+   * has stopped.
+   */
   readonly intervalMs?: number | undefined
-  /** What its archiver has promised. It also binds the archivers of its successors. */
+  /**
+   * The retention that its archiver has promised. The archivers of later timelines must honour it
+   * too.
+   */
   readonly retentionMs?: number | undefined
-  /** A shorter one that an archiver asks for. An archiver that needs more removes it. */
+  /**
+   * A shorter retention that an archiver has proposed. Another archiver that needs a longer one
+   * removes the proposal.
+   */
   readonly proposedRetentionMs?: number | undefined
-  /** The time of its oldest copy when `retentionMs` was set. Absent: `began`. */
+  /** The time of its oldest copy when `retentionMs` was set. If it is absent, `began` applies. */
   readonly keptFrom?: string | undefined
-  /** See `Descent` for these three. */
+  /** `Descent` explains this field and the next two. */
   readonly generation?: number | undefined
   readonly history?: string | undefined
   readonly follows?: Readonly<Record<string, string>> | undefined
   /** Timelines that a take-over has ended. */
   readonly replaces?: readonly string[] | undefined
-  /** The first copy may not be stored yet. */
+  /** Set while the first copy may not have been stored yet. */
   readonly pending?: true | undefined
 }
 
@@ -60,9 +76,12 @@ export interface SegmentFields {
   readonly transactions: number
   /** The checksum of the transaction log after this record. */
   readonly sha256: string
-  /** The checksum of the transaction `after`. Absent: the segment follows a full copy. */
+  /** The checksum of the transaction `after`. It is absent if the segment follows a full copy. */
   readonly afterSha256?: string | undefined
-  /** The same for the header alone, which Apache never rewrites. Absent before version 0.3.0. */
+  /**
+   * The checksum of only the header of that transaction, which Apache never rewrites. Absent before
+   * version 0.3.0.
+   */
   readonly afterHeaderSha256?: string | undefined
 }
 
@@ -76,7 +95,10 @@ interface FieldsOf {
 
 type Recorded = OwnerRecord | Header | Copy | Segment | Mark
 
-/** Every record repeats its name, so that a renamed or copied object is noticed. */
+/**
+ * Returns the fields that repeat an object's name in its record, so that a renamed or copied object
+ * is noticed.
+ */
 function identityOf(named: Recorded): Readonly<Record<string, string>> {
   const { kind, timeline } = named
   if (named.kind === 'header') return { kind: 'timeline', timeline }
@@ -88,17 +110,20 @@ function identityOf(named: Recorded): Readonly<Record<string, string>> {
   return { kind, timeline, ...place, time: timeText(named.timeMs) }
 }
 
-/** One line. */
+/** Encodes a record as one line of JSON. */
 export function encodeRecord<T extends Recorded>(
   named: T,
   fields: FieldsOf[T['kind']],
 ): Uint8Array {
   const identity = { format: FORMAT, ...identityOf(named) }
-  // Fields that were read from another record still have its identity.
+  // The identity comes last too, because fields copied from another record still carry that
+  // record's identity.
   return utf8Bytes(`${JSON.stringify({ ...identity, ...fields, ...identity })}\n`)
 }
 
-/** `place` names the object in messages. Throws ArchiveError. */
+/**
+ * Parses a record, and throws ArchiveError if it is invalid. `place` names the object in messages.
+ */
 export function parseRecord<T extends Recorded>(
   named: T,
   bytes: Uint8Array,

@@ -11,7 +11,7 @@ import { ArchiveError, damaged } from './errors.ts'
 import { type Scope, WHOLE_TREE } from './scope.ts'
 import { isBeyond, type Target } from './target.ts'
 
-/** A tree that takes the data of any ensemble. */
+/** Creates an empty database that accepts the data of any ensemble. */
 export function newDatabase(): Database {
   return new Database({ extendedTypes: true, emulate353: false, digestEnabled: true, hashSeed: 1 })
 }
@@ -31,7 +31,10 @@ export async function loadSnapshot(
 
 const reader = new Reader(undefined, ANY_FIELD, true)
 
-/** Values are views of `bytes`. Throws ArchiveError, which names `place`. */
+/**
+ * Decodes one transaction, whose values are views into `bytes`. Throws an ArchiveError that names
+ * `place` if it is malformed.
+ */
 export function txnAt(bytes: Uint8Array, start: number, end: number, place: string): Txn {
   reader.reset(bytes, start, end)
   try {
@@ -42,10 +45,13 @@ export function txnAt(bytes: Uint8Array, start: number, end: number, place: stri
   }
 }
 
-/** Methods throw ArchiveError. `place` names the origin of the transactions. */
+/**
+ * Replays transactions up to a target. Its methods throw ArchiveError, and their `place` says where
+ * the transactions came from.
+ */
 export class Replay {
   readonly database: Database
-  /** Time of the last transaction; 0: none was applied. */
+  /** The time of the last applied transaction, or 0 if there is none. */
   timeMs = 0
   /** The first transaction beyond the target, once it was seen. */
   next: Zxid | undefined = undefined
@@ -60,7 +66,7 @@ export class Replay {
     this.#target = target
   }
 
-  /** Later transactions cannot change the result. */
+  /** True once later transactions cannot change the result. */
   get isDone(): boolean {
     const target = this.#target
     return (
@@ -68,7 +74,10 @@ export class Replay {
     )
   }
 
-  /** Skips what the tree has already. Returns false at the first transaction beyond the target. */
+  /**
+   * Applies a transaction, unless the tree already contains it. Returns false at the first
+   * transaction beyond the target.
+   */
   take(txn: Txn, place: string): boolean {
     const { database } = this
     const { zxid, timeMs } = txn
@@ -91,7 +100,10 @@ export class Replay {
     return true
   }
 
-  /** Only for a tree that is exact: a fuzzy one shows parts of later transactions. */
+  /**
+   * Compares the tree with the leader's digest. Call it only when the tree is exact, because a
+   * fuzzy tree contains parts of later transactions.
+   */
   compareDigest(place: string): void {
     if (!this.#scope.isWhole || this.#expected?.version !== DIGEST_VERSION) return
     const { tree, lastZxid } = this.database
@@ -101,7 +113,10 @@ export class Replay {
     throw damaged(place, `${what}; expected ${hex(expected)}, as the leader had`)
   }
 
-  /** A zxid that no transaction has is a typing error, or one of another ensemble. */
+  /**
+   * Fails if no transaction has the target's zxid, which must then be a typo or belong to another
+   * ensemble.
+   */
   checkTarget(): void {
     const target = this.#target
     if (target.kind !== 'zxid' && target.kind !== 'before') return

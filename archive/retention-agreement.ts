@@ -1,6 +1,7 @@
 /**
- * Which retention counts if the archivers of one ensemble differ (archive.md "Retention"). The owner
- * record holds it. An archiver may raise it at once, but it can only propose a shorter one.
+ * Decides which retention applies if the archivers of one ensemble have different settings
+ * (archive.md "Retention"). The owner record stores the agreed value. An archiver may raise it at
+ * once, but it can only propose a shorter one.
  */
 
 import { shownDuration } from '../lib/base/amounts.ts'
@@ -16,10 +17,16 @@ export interface RetentionTerms {
   readonly proposedRetentionMs: number | undefined
 }
 
-/** Another archiver removes a proposal at its next check, but a full copy may delay that. */
+/**
+ * How many checks a proposal must survive. Another archiver removes it at its next check, but a
+ * full copy may delay that.
+ */
 const PROPOSAL_CHECKS = 5
 
-/** For a new timeline. `before`: the record of the timeline that it continues after a gap. */
+/**
+ * Returns the terms for a new timeline. `before` is the record of the timeline that it continues
+ * after a gap.
+ */
 export function firstTerms(wantedMs: number, before: HeaderFields | undefined): RetentionTerms {
   const retentionMs = Math.max(wantedMs, before?.retentionMs ?? 0)
   return { retentionMs, keptFrom: undefined, proposedRetentionMs: before?.proposedRetentionMs }
@@ -32,7 +39,10 @@ export function hasTerms(record: HeaderFields | undefined, terms: RetentionTerms
   )
 }
 
-/** One archiver's side. It proposes only once, so that a later absence of the other deletes nothing. */
+/**
+ * One archiver's part in the agreement. It proposes a shorter retention only once, so that nothing
+ * is deleted merely because the other archiver is down later.
+ */
 export class RetentionAgreement {
   readonly #wantedMs: number
   readonly #checkMs: number
@@ -51,7 +61,7 @@ export class RetentionAgreement {
     return this.#terms?.proposedRetentionMs === this.#wantedMs
   }
 
-  /** Why this archiver's retention does not count. */
+  /** Explains why this archiver's retention isn't the one in force. */
   get warning(): string | undefined {
     const retentionMs = this.#terms?.retentionMs ?? this.#wantedMs
     if (retentionMs === this.#wantedMs) return undefined
@@ -78,7 +88,8 @@ export class RetentionAgreement {
     this.#checkedMs = nowMs
     this.#waitedMs = proposedRetentionMs === wantedMs ? this.#waitedMs + passedMs : 0
     const isChanged = retentionMs < wantedMs || this.#waitedMs >= PROPOSAL_CHECKS * this.#checkMs
-    // What a shorter retention has deleted is no loss under a longer one.
+    // Move `keptFrom` forward, so that copies deleted under a shorter retention aren't reported as
+    // lost.
     const oldest = timeText((timeline && oldestCopyMs(timeline)) ?? 0)
     this.#terms = isChanged
       ? { retentionMs: wantedMs, keptFrom: oldest, proposedRetentionMs: undefined }
@@ -86,7 +97,7 @@ export class RetentionAgreement {
     return this.#terms
   }
 
-  /** The store has taken the last terms, so other archivers can see them. */
+  /** Records that the last terms have been stored, so that other archivers can see them. */
   onWritten(): void {
     if (!this.#hasWritten) this.#waitedMs = 0
     this.#hasWritten = true

@@ -1,4 +1,7 @@
-/** Which objects have expired (archive.md "Retention"). This is the only place that decides it. */
+/**
+ * Decides which objects have expired (archive.md "Retention"). This is the only place that decides
+ * it.
+ */
 import { invariant } from '../lib/base/invariant.ts'
 import { type Catalog, catalogWithout, type Timeline, type Window } from './catalog.ts'
 import { headsOf, lineOf, succeeds } from './descent.ts'
@@ -14,21 +17,23 @@ export interface Base {
 }
 
 export interface Expiry {
-  /** Nothing may be deleted before the chains of these copies were restored. */
+  /**
+   * The new first copies. Their chains must be verified by a restore before anything is deleted.
+   */
   readonly bases: readonly Base[]
-  /** Keys, in rounds that follow each other. */
+  /** The keys to delete, in groups that must be deleted one after the other. */
   readonly rounds: readonly (readonly string[])[]
 }
 
-/** The beginning of the window of each timeline. */
+/** Returns when the retention window of a timeline begins. */
 type Since = (timeline: Timeline) => number
 
-/** The default of the archivers that did not record their retention. */
+/** The retention to assume for old archivers that didn't record theirs. It was their default. */
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * The longest window that has covered this timeline, without that of the history `own`. Only the
- * last timeline of a history records a change of its retention.
+ * Returns the longest retention promised for this timeline, by its own history or by a successor
+ * other than `own`. Only the last timeline of a history records a change of its retention.
  */
 export function promisedMs(
   { timelines }: Catalog,
@@ -47,8 +52,8 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
 }
 
 /**
- * Describes the beginning of a head's window if it is gone. Retention always leaves a copy from
- * before the window, so something else has deleted it.
+ * Returns a message if the beginning of a head's retention window is missing. Retention always
+ * leaves a copy from before the window, so something else has deleted it.
  */
 export function lostBeginning(
   head: Timeline,
@@ -65,7 +70,10 @@ export function lostBeginning(
     : undefined
 }
 
-/** An interruption leaves no copy that lacks its segments, and no object without its owner. */
+/**
+ * The order of deletion. If it is interrupted, no copy is left without its segments, and no object
+ * without its owner record.
+ */
 const ROUNDS: readonly (readonly Named['kind'][])[] = [
   ['copy'],
   ['data', 'segment', 'mark'],
@@ -74,8 +82,9 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
 ]
 
 /**
- * What the archiver of `own` may delete, so that every moment of each window stays restorable.
- * `isSound` is false for a copy whose chain is known to be damaged. Throws InvariantError.
+ * Returns what the archiver of `own` may delete, so that every moment of each window stays
+ * restorable. `isSound` is false for a copy whose chain is known to be damaged. Throws
+ * InvariantError if its own result would harm a window.
  */
 export function expiryOf(
   catalog: Catalog,
@@ -123,14 +132,17 @@ function writtenMs({ listed }: Catalog, named: Named): number {
   return listed.get(keyOf(named))?.writtenMs ?? Number.POSITIVE_INFINITY
 }
 
-/** Without the predecessors that it shares with another line. */
+/** Returns the line of `own`, without the predecessors that it shares with another line. */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)
   const shared = new Set(others.flatMap(head => lineOf(timelines, head)))
   return lineOf(timelines, own).filter(each => each === own || !shared.has(each))
 }
 
-/** The last sound copy that is older than the window, also by the store's clock. */
+/**
+ * Returns the last sound copy that is older than the window, both by its name and by the store's
+ * clock.
+ */
 function baseOf(
   catalog: Catalog,
   timeline: Timeline,
@@ -155,7 +167,10 @@ function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): 
   })
 }
 
-/** Compares the archive with what would remain of it. */
+/**
+ * Asserts that the deletion leaves every window restorable, by comparing the archive with what
+ * would remain of it.
+ */
 function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: Expiry): void {
   const gone = new Set(expiry.rounds.flat())
   const { timelines: remaining } = catalogWithout(catalog, gone)

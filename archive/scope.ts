@@ -1,4 +1,4 @@
-/** The part of a tree that a reader of the past keeps in memory. */
+/** Limits a replay to a part of the tree, so that reading a past state needs little memory. */
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH } from '../lib/wire/paths.ts'
@@ -11,7 +11,7 @@ import type { Database } from '../node/tree/database.ts'
 export type Depth = 'znode' | 'children' | 'subtree'
 
 const CHECKED_EVERY_BYTES: number = 1 << 20
-/** About what a znode or a transaction needs beside its value. */
+/** The approximate memory of a znode or a transaction, in addition to its value. */
 const RECORD_BYTES = 256
 
 const CREATES: ReadonlySet<number> = new Set([
@@ -22,13 +22,13 @@ const CREATES: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Some znodes, their parents, and all quotas. These have their true data, ACLs and sequence
- * counters. Their numbers of children count only what the scope holds.
+ * The part of a tree to keep: the chosen znodes, their parents, and all quotas. These have their
+ * true data, ACLs and sequence counters. Their numbers of children count only what the scope holds.
  */
 export class Scope {
-  /** Only a whole tree has the leader's digest. */
+  /** True if the scope is the whole tree. Only then can it be compared with the leader's digest. */
   readonly isWhole: boolean
-  /** Throws ArchiveError if the process must not grow. */
+  /** Throws ArchiveError if the process is running out of memory. */
   readonly checkMemory: () => void
   readonly #paths = new Set([''])
   readonly #prefixes: readonly string[]
@@ -65,7 +65,8 @@ export class Scope {
       this.#uncheckedBytes += body.znode.dataLength
       // The first parts of a failed multi have no error, and no znode either.
       if (this.isWhole || err !== ErrorCode.ok || node < 0 || !CREATES.has(body.type)) return
-      // The creation has counted in the parent, which the scope holds.
+      // Drop a new znode that is outside the scope. Its creation has already updated the parent's
+      // counters.
       if (!this.#holds(body.path)) database.tree.delete(node)
     })
     if (!this.#isCheckDue()) return

@@ -66,8 +66,8 @@ export class SegmentLog {
 }
 
 /**
- * Shows the range of each entry until `visit` returns false. The caller has checked the SHA-256
- * of the log, so the checksums of its records are not read.
+ * Calls `visit` with the byte range of each entry, until it returns false. The caller has checked
+ * the SHA-256 of the log, so the checksums of its records are not read.
  */
 export function visitEntries(
   log: Uint8Array,

@@ -1,4 +1,4 @@
-/** A tree that does not change, as the bytes of a snapshot (disk.md "Snapshot layout"). */
+/** Serializes a tree that no longer changes as a snapshot (disk.md "Snapshot layout"). */
 import { ADLER_START, adler32 } from '../lib/base/adler32.ts'
 import { DIGEST_VERSION } from '../lib/wire/records/txn.ts'
 import { Writer } from '../lib/wire/writer.ts'
@@ -6,7 +6,7 @@ import { writeSnapshotHeader, writeTrailer } from '../node/storage/snapshot-form
 import { TreeWriter } from '../node/storage/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
-/** Each chunk belongs to the caller. */
+/** Yields the snapshot in chunks, which the caller may keep. */
 export function* snapshotBytes(database: Database): Generator<Uint8Array> {
   const head = new Writer()
   writeSnapshotHeader(head)

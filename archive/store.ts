@@ -1,4 +1,4 @@
-/** The port to the place of an archive: a bucket or a folder. */
+/** The interface to the storage of an archive, which is a bucket or a folder. */
 
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
@@ -6,26 +6,34 @@ export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 export interface Listed {
   readonly key: string
   readonly bytes: number
-  /** By the clock of the store. A tool that copies the archive may renew it. */
+  /**
+   * When the object was written, by the store's clock. Copying the archive with another tool may
+   * reset it.
+   */
   readonly writtenMs: number
-  /** Its storage class may need a request, and hours, before it can be read. */
+  /**
+   * True if the object is in cold storage, from which it must first be retrieved. That can take
+   * hours.
+   */
   readonly isCold: boolean
 }
 
-/** Keys are relative to `location`. Every call rejects with ArchiveError. */
+/**
+ * A store of objects, with keys relative to `location`. All failures are reported as ArchiveError.
+ */
 export interface Store {
   /** `s3://bucket/prefix` or a folder, without a slash at the end. */
   readonly location: string
   /**
-   * The objects below a prefix that ends with a slash, in any order. Keys that do not sort after
-   * `after` may be left out.
+   * Lists the objects below a prefix that ends with a slash, in any order. Keys that do not sort
+   * after `after` may be left out.
    */
   list(prefix: string, after?: string): Promise<readonly Listed[]>
-  /** An object that is missing, or in cold storage, is `damaged`. */
+  /** Reads an object. If it is missing or in cold storage, the error has the kind `damaged`. */
   read(key: string): AsyncIterable<Uint8Array>
-  /** The object appears whole and durable, or not at all. Chunks must not change afterwards. */
+  /** Writes an object atomically and durably. The caller must not modify the chunks afterwards. */
   write(key: string, chunks: Chunks): Promise<void>
-  /** A missing object is no error. */
+  /** Deletes an object. It isn't an error if the object is missing. */
   remove(key: string): Promise<void>
 }
 

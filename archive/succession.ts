@@ -1,4 +1,6 @@
-/** Whether a new timeline may follow an existing one, its parent (archive.md "Ownership"). */
+/**
+ * Decides whether a new timeline may follow an existing one, its parent (archive.md "Ownership").
+ */
 
 export interface Evidence {
   /**
@@ -9,23 +11,29 @@ export interface Evidence {
   readonly descent: 'identity' | 'witness' | 'no-data' | 'none'
   /** Judging by its id or its epoch, this ensemble wrote the parent and wasn't restored since. */
   readonly seemsWriter: boolean
-  /** It shares no address with the parent's ensemble. */
+  /** True if this ensemble shares no address with the parent's ensemble. */
   readonly isElsewhere: boolean
-  /** Its leader hasn't contradicted the archived transactions, and isn't behind them. */
+  /**
+   * True if this ensemble's leader has all archived transactions, and hasn't contradicted any of
+   * them.
+   */
   readonly hasAllTransactions: boolean
-  /** This archiver wrote the end of the parent, so no other ensemble has continued it. */
+  /** True if this archiver wrote the end of the parent, so no other ensemble has continued it. */
   readonly hasSeenEnd: boolean
-  /** The parent appeared after this archiver had looked for a timeline to continue. */
+  /** True if the parent appeared after this archiver had looked for a timeline to continue. */
   readonly isParentNew: boolean
-  /** The parent's ensemble kept serving after this one was restored. */
+  /** True if the parent's ensemble kept serving after this one was restored. */
   readonly isOutlived: boolean
 }
 
 export type Succession =
   | { readonly kind: 'lacks-data' | 'outlived' | 'collision' }
-  /** `isGap`: the new timeline continues the same history. */
+  /** The new timeline may follow. `isGap` says that it continues the same history. */
   | { readonly kind: 'follows'; readonly isGap: boolean }
-  /** Watching the parent's archiver takes many seconds, so it is done only if it matters. */
+  /**
+   * The new timeline may follow if the parent's archiver has stopped. Finding that out takes many
+   * seconds, so it is done only when it matters.
+   */
   | { readonly kind: 'follows-if-silent'; readonly isGap: boolean; readonly mayBeClone: boolean }
 
 export function successionOf(evidence: Evidence): Succession {

@@ -1,4 +1,7 @@
-/** The moment that a user wants back, and how times are written. */
+/**
+ * The target of a restore, which is the moment that a user wants to return to, and the format of
+ * times.
+ */
 import { hex, type Zxid, zxid } from '../lib/wire/ids.ts'
 import { ArchiveError } from './errors.ts'
 import { parseDuration, parseTime } from './time-text.ts'
@@ -7,13 +10,16 @@ export { parseDuration }
 
 export type Target =
   | { readonly kind: 'newest' }
-  /** Before the first transaction with a later time. */
+  /** The state just before the first transaction with a later time. */
   | { readonly kind: 'time'; readonly timeMs: number }
-  /** `zxid`: with that transaction. `before`: without it. */
+  /** The state just after a transaction (`zxid`), or just before it (`before`). */
   | {
       readonly kind: 'zxid' | 'before'
       readonly zxid: Zxid
-      /** In which a `Reader` has seen it. After a disk was reverted, zxids occur again. */
+      /**
+       * The history in which a `Reader` saw the zxid. The same zxid can occur again after a disk
+       * was reverted.
+       */
       readonly history?: string | undefined
     }
 
@@ -23,7 +29,7 @@ function parseZxid(text: string): Zxid | undefined {
   return /^0x[0-7]?[0-9a-f]{1,15}$/i.test(text) ? zxid(BigInt(text.toLowerCase())) : undefined
 }
 
-/** A zxid, a time, or a duration before `nowMs`. Throws ArchiveError. */
+/** Parses a zxid, a time, or a duration before `nowMs`. Throws ArchiveError for any other text. */
 export function parseTarget(given: string, nowMs: number): Target {
   const text = given.trim()
   const at = parseZxid(text)
@@ -46,7 +52,7 @@ export function targetText(target: Target): string {
   return `${target.kind === 'before' ? 'the state before ' : ''}${hex(target.zxid)}`
 }
 
-/** Whether the state of the target lacks a transaction with this zxid and time. */
+/** Whether a transaction with this zxid and time comes after the target. */
 export function isBeyond(target: Target, at: Zxid, timeMs: number): boolean {
   switch (target.kind) {
     case 'newest':

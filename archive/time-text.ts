@@ -9,7 +9,7 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^(w|weeks?)$/, 604_800_000],
 ]
 
-/** `90s`, `1h30m` or `2 days` in milliseconds; undefined for any other text. */
+/** Converts `90s`, `1h30m` or `2 days` to milliseconds. Returns undefined for any other text. */
 export function parseDuration(text: string): number | undefined {
   let totalMs = 0
   let length = 0
@@ -26,7 +26,10 @@ export function parseDuration(text: string): number | undefined {
 
 const MONTHS = 'JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC'.split(' ')
 
-/** By hours east of UTC, without names that several zones of the tz database have: CST, IST. */
+/**
+ * The names of time zones, by their hours east of UTC. Ambiguous names such as CST and IST are left
+ * out.
+ */
 const ZONES: readonly (readonly [number, ...string[]])[] = [
   [-7, 'MST', 'PDT'],
   [-6, 'MDT'],
@@ -68,7 +71,10 @@ const FORMS: readonly RegExp[] = [
 
 type Parts = Readonly<Partial<Record<string, string>>>
 
-/** Milliseconds since 1970. A time needs its zone: a guess could lose hours of writes. */
+/**
+ * Parses a time into milliseconds since 1970. The time zone is required, because a wrong guess
+ * could lose hours of writes.
+ */
 export function parseTime(text: string): number | undefined {
   if (/^@\d{1,10}(\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000)
   const plain = text.toUpperCase().replace(/\s+/g, ' ')

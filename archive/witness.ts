@@ -1,6 +1,6 @@
 /**
  * A znode keeps the zxid and the millisecond of its creation through every restore and recovery,
- * also with Apache. So the oldest znode of a tree shows from which history the tree descends.
+ * even on Apache. So the oldest znode of a tree shows from which history the tree descends.
  */
 import { type Zxid, zxid } from '../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../lib/wire/paths.ts'
@@ -14,7 +14,10 @@ export interface Witness {
   readonly timeMs: number
 }
 
-/** Undefined: no client has left a persistent znode or value in the tree. */
+/**
+ * Finds the tree's witness. Returns undefined if no client has left a persistent znode or value in
+ * it.
+ */
 export function witnessOf({ tree }: Database): Witness | undefined {
   const config = tree.find(CONFIG_PATH)
   let oldest: Witness | undefined

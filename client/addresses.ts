@@ -1,17 +1,17 @@
-/** Server addresses: `host:port,host:port/chroot`, as in Java clients. */
+/** Parses connect strings such as `host:port,host:port/chroot`, as Java clients do. */
 import { type HostPort, parseHostPort } from '../lib/wire/config-string.ts'
 import { pathFault } from '../lib/wire/paths.ts'
 import { ZkError } from './errors.ts'
 
 export interface Addresses {
   readonly servers: readonly HostPort[]
-  /** '' without a chroot. */
+  /** The path after the last server, or '' if there is no chroot. */
   readonly chroot: string
 }
 
 const DEFAULT_PORT = 2181
 
-/** Throws ZkError. */
+/** Throws ZkError if the connect string is invalid. */
 export function parseAddresses(text: string): Addresses {
   if (typeof text !== 'string') throw badAddress(String(text), 'expected a string')
   const slash = text.indexOf('/')

@@ -1,16 +1,17 @@
 /**
- * Checks the arguments that JavaScript does not check. Other clients take a version or a callback
- * where this one takes options, and an ignored version would let a write happen that must fail.
+ * Checks arguments at run time, for callers that don't use TypeScript. Other clients take a version
+ * or a callback where this one takes options, and an ignored version would let a write happen that
+ * must fail.
  */
 import { type Asked, ZkError } from './errors.ts'
 
 /** Returns what was expected instead of the value, or undefined if the value is right. */
 type Rule = (value: unknown) => string | undefined
 
-/** The options of a method. */
+/** The rule for each option of a method. */
 export type Rules = Readonly<Record<string, Rule>>
 
-/** For values that are checked where they are used. */
+/** A rule that accepts everything, for values that are checked later, where they are used. */
 export const LATER: Rule = () => undefined
 
 export const FLAG: Rule = value => {
@@ -33,12 +34,12 @@ export const SIGNAL: Rule = value => {
 
 export const ABORTABLE: Rules = { signal: SIGNAL }
 
-/** The default for options. It needs no check. */
+/** The default value of `options` parameters, which needs no check. */
 export const NO_OPTIONS: Readonly<Record<string, never>> = Object.freeze({})
 
 /**
  * Throws ZkError unless `options` is an object with only the keys of `rules`. `surplus` is the
- * argument behind the options.
+ * argument after the options, which must be absent.
  */
 export function checkOptions(options: object, rules: Rules, asked: Asked, surplus?: unknown): void {
   if (options !== NO_OPTIONS) {
@@ -48,7 +49,7 @@ export function checkOptions(options: object, rules: Rules, asked: Asked, surplu
   checkNoMore(surplus, asked)
 }
 
-/** Throws ZkError if there is an argument behind the last one that the method has. */
+/** Throws ZkError if the caller passed more arguments than the method takes. */
 export function checkNoMore(surplus: unknown, asked: Asked): void {
   if (surplus === undefined) return
   const reason = `${shown(surplus)} is one argument too many`
@@ -81,7 +82,10 @@ function valueFault(name: string, value: unknown, rule: Rule): string | undefine
   return expected === undefined ? undefined : `${name} is ${shown(value)}; expected ${expected}`
 }
 
-/** Text may be a password at the wrong place, so it is not shown. */
+/**
+ * Describes a value for an error message. Strings are hidden, because one may be a misplaced
+ * password.
+ */
 function shown(value: unknown): string {
   if (typeof value === 'string') return 'text'
   if (typeof value === 'function') return 'a function'

@@ -29,15 +29,15 @@ export interface Request<T> extends Asked {
    */
   readonly readMissing?: (() => T) | undefined
   /**
-   * For a long answer that arrives in pieces. The returned function gets each piece of the body,
-   * and `read` then gets an empty one. It is called again if the request is repeated.
+   * Reads a long answer piece by piece. The returned function gets each piece of the body, and
+   * `read` then gets an empty one. It is called again if the request is repeated.
    */
   readonly stream?: ((bodyBytes: number) => (piece: Uint8Array) => void) | undefined
 }
 
 /**
- * Rejects with ZkError, or with the reason of the signal. An aborted request that was already sent
- * may still take effect. Its answer is ignored.
+ * Sends a request. Rejects with ZkError, or with the signal's abort reason. An aborted request that
+ * was already sent may still take effect. Its answer is ignored.
  */
 export async function ask<T>(
   driver: Driver,
@@ -70,7 +70,7 @@ const WRITES: ReadonlySet<OperationName> = new Set<OperationName>([
   'reconfig',
 ])
 
-/** Asks for an operation. `path` is the path as the caller gave it. */
+/** Sends the request of a named operation. `path` is the path as the caller gave it. */
 export function askFor<N extends OperationName>(
   driver: Driver,
   operation: N,

@@ -1,4 +1,6 @@
-/** When a client dials again, and when it gives up its session for a server without a quorum. */
+/**
+ * Decides when a client reconnects, and when it settles for a read-only server without a quorum.
+ */
 
 import { backoffMs } from '../lib/base/backoff.ts'
 import type { Random } from '../lib/base/ports.ts'
@@ -19,14 +21,17 @@ export class Attempts {
   #failures = 0
   /** Number of servers in a row that closed the connection instead of accepting the session. */
   #refusals = 0
-  /** Undefined while no connection can be used. */
+  /** When the current connection became usable, or undefined while there is none. */
   #upSinceMs: number | undefined = undefined
 
   constructor(random: Random) {
     this.#random = random
   }
 
-  /** Whether to ask for a temporary session. If that is urgent, one refusal is enough. */
+  /**
+   * Whether so many servers have refused the session that the client should ask for a temporary
+   * one. With `isUrgent`, one refusal is enough.
+   */
   isRefused(isUrgent: boolean): boolean {
     return this.#refusals >= (isUrgent ? 1 : REFUSALS_MAX)
   }
@@ -39,20 +44,20 @@ export class Attempts {
     this.#refusals = 0
   }
 
-  /** The connection can be used. */
+  /** Records that the connection is ready for requests. */
   up(nowMs: number): void {
     this.#upSinceMs = nowMs
   }
 
-  /** The connection ends because the client wants another server. */
+  /** Records that the client ends the connection on purpose, to move to another server. */
   moves(): void {
     this.#failures = 0
   }
 
   /**
-   * The connection was lost, or could not be opened. Returns how long the client waits. The first
-   * attempt starts at once. Later ones are spread out, so that many clients do not reconnect at the
-   * same time.
+   * Records a lost or failed connection, and returns how long to wait before the next attempt. The
+   * first attempt starts at once. Later ones are spread out, so that many clients do not reconnect
+   * at the same time.
    */
   lost(nowMs: number): number {
     const sinceMs = this.#upSinceMs

@@ -13,7 +13,7 @@ import { type Asked, ZkError, type ZkErrorCode } from './errors.ts'
 export interface Call extends Asked {
   /** Its operation code. */
   readonly type: number
-  /** A write. It is never sent twice. */
+  /** True for a write, which is never sent twice. */
   readonly isWrite: boolean
   readonly write: (writer: Writer) => unknown
   /** Called with the answer. The reader's bytes are valid only during the call. */
@@ -29,7 +29,10 @@ export class PendingCall {
   sentMs = 0
   /** Number of connections that were lost while this request was pending. */
   losses = 0
-  /** The caller has its result. If the request was sent, its answer is still expected in order. */
+  /**
+   * True once the caller has got a result or an error. If the request was sent, its answer is still
+   * expected in order.
+   */
   isOver = false
 
   constructor(call: Call, deadlineMs: number) {
@@ -39,8 +42,8 @@ export class PendingCall {
 }
 
 /**
- * A read that was pending for this many lost connections may be their cause. It then fails, so that
- * it does not harm other requests.
+ * A read fails once this many connections were lost while it was pending. The read may be the
+ * cause, and repeating it would harm the other requests.
  */
 const LOSSES_MAX = 3
 const XID_MAX = 0x7fff_ffff
@@ -54,12 +57,12 @@ export class Calls {
     return this.#sent.length
   }
 
-  /** When the request was sent whose answer is expected next. */
+  /** When the oldest unanswered request was sent. */
   get oldestSentMs(): number | undefined {
     return this.#sent.peek()?.sentMs
   }
 
-  /** Where the body of the next answer goes, if its request reads it in pieces. */
+  /** Returns the sink for the body of the next answer, if its request reads that body in pieces. */
   stream(xid: number, bodyBytes: number): BodySink | undefined {
     const pending = this.#sent.peek()
     return pending?.xid === xid ? pending.call.stream?.(bodyBytes) : undefined
@@ -72,8 +75,8 @@ export class Calls {
   }
 
   /**
-   * Adds the waiting requests to `requests`. Those that no server accepts fail. `onSent` is called
-   * with each request that is added.
+   * Adds the waiting requests to `requests`. Requests that no server would accept fail instead.
+   * `onSent` is called with each request that is added.
    */
   send(requests: RequestFrames, maxBytes: number, onSent: (pending: PendingCall) => void): void {
     for (;;) {
@@ -93,8 +96,8 @@ export class Calls {
   }
 
   /**
-   * Throws JuteError when the oldest request has another xid, because later answers cannot be
-   * trusted then.
+   * Passes an answer to the oldest sent request. Throws JuteError if the xids differ, because later
+   * answers cannot be trusted then.
    */
   answer(xid: number, err: number, reader: Reader): void {
     const pending = this.#sent.peek()
@@ -108,8 +111,8 @@ export class Calls {
   }
 
   /**
-   * The connection was lost. Reads are sent again on the next one, a limited number of times.
-   * Writes fail, because their outcome is unknown.
+   * Handles a lost connection. Reads are sent again on the next connection, a limited number of
+   * times. Writes fail, because their outcome is unknown.
    */
   connectionLost(reason: string): void {
     const sent = this.#sent
@@ -137,7 +140,7 @@ export class Calls {
         fail(pending, 'requestTimeout', { mayHaveHappened })
       }
     }
-    // Without a connection nothing else removes them.
+    // Without a connection, nothing else removes finished requests from the queue.
     while (this.#waiting.peek()?.isOver === true) this.#waiting.shift()
   }
 
@@ -170,7 +173,7 @@ function fault(
   try {
     requests.request(xid, call.type, call.write)
   } catch (error) {
-    // JavaScript allows invalid values. They must not break other requests.
+    // Callers without types can pass invalid values, which must not break other requests.
     return messageOf(error)
   }
   const { lastBytes } = requests

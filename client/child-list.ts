@@ -1,7 +1,7 @@
 /**
- * The names of a znode's children, in little memory. No request returns a part of them, and the
- * reply may have hundreds of megabytes. So the names are sorted into buckets by their hash while
- * the reply arrives. Each read keeps only some buckets, and a long list is read several times.
+ * Lists the children of a znode with little memory. The protocol has no paging, and the reply may
+ * have hundreds of megabytes. So the names are sorted into buckets by their hash while the reply
+ * arrives. Each read keeps only some buckets, and a long list is read several times.
  */
 import { FrameCutter } from '../lib/wire/frame.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
@@ -10,7 +10,7 @@ import { Writer } from '../lib/wire/writer.ts'
 import type { Request, Signal } from './ask.ts'
 import { Chroot } from './chroot.ts'
 
-/** The part of a ZkClient that matters here. */
+/** The methods of ZkClient that this file needs. */
 export interface Requester {
   readonly chroot: string
   request<T>(request: Request<T>, options: { readonly signal?: Signal | undefined }): Promise<T>
@@ -18,21 +18,24 @@ export interface Requester {
 
 const BUCKET_BITS = 4
 const BUCKETS: number = 1 << BUCKET_BITS
-/** A walk opens hundreds of lists at once. Longer ones are only measured at first. */
+/**
+ * The first read keeps a list only up to this size, because a walk opens hundreds of lists at once.
+ * For a longer list, it only records the size.
+ */
 const SHORT_BYTES: number = 16 << 10
-/** The number of names, with which a reply begins. */
+/** The size of the count at the start of a reply. */
 const COUNT_BYTES = 4
 
 export class ChildList {
   readonly #zk: Requester
   readonly #signal: Signal | undefined
-  /** Names with their lengths, as in the reply. */
+  /** The names kept from the last read, each preceded by its length as in the reply. */
   #kept: Writer | undefined = undefined
   #names: Reader | undefined = undefined
   #nextBucket = 0
   #listBytes = 0
 
-  /** Rejects with ZkError. */
+  /** Reads the list for the first time. Rejects with ZkError if that fails. */
   static async open(zk: Requester, path: string, signal?: Signal): Promise<ChildList> {
     const list = new ChildList(zk, signal)
     await list.#read(path, bytes => (bytes <= SHORT_BYTES ? BUCKETS : 0))
@@ -44,7 +47,7 @@ export class ChildList {
     this.#signal = signal
   }
 
-  /** All names with their lengths, at the last read. */
+  /** The size of the whole list at the last read, including the length fields. */
   get listBytes(): number {
     return this.#listBytes
   }
@@ -65,7 +68,9 @@ export class ChildList {
     return { done: false, value: names.text() }
   }
 
-  /** Replaces the names by further ones: about `maxBytes` of them, but at least one bucket. */
+  /**
+   * Replaces the kept names with the next ones: about `maxBytes` of them, but at least one bucket.
+   */
   async readMore(path: string, maxBytes: number): Promise<void> {
     await this.#read(path, bytes => Math.max(1, Math.floor((BUCKETS * maxBytes) / bytes)))
   }

@@ -46,8 +46,8 @@ export interface Identity {
 }
 
 /**
- * A session with an ensemble. Requests are pipelined and executed in order. They reject with
- * ZkError, at the latest after the session's timeout.
+ * A session with an ensemble. Requests are pipelined and executed in order. A request that fails
+ * rejects with ZkError, and none waits longer than the session timeout.
  */
 export class ZkClient {
   readonly #driver: Driver
@@ -64,7 +64,7 @@ export class ZkClient {
     return this.#driver.session.state
   }
 
-  /** The client was closed, or its session has expired without `renew`. */
+  /** True once the client was closed, or its session has expired and `renew` is off. */
   get isOver(): boolean {
     return this.#driver.session.isOver
   }
@@ -74,7 +74,7 @@ export class ZkClient {
     return this.#driver.server
   }
 
-  /** The path on the server that is the root of this client. '' for the real root. */
+  /** The path on the server that this client uses as its root, or '' if it has no chroot. */
   get chroot(): string {
     return this.#chroot.prefix
   }
@@ -84,34 +84,35 @@ export class ZkClient {
     return this.#driver.session.timeoutMs
   }
 
-  /** Undefined before the first connection. */
+  /** The id and password of the session, or undefined before the first connection. */
   get session(): Credentials | undefined {
     return this.#driver.session.credentials
   }
 
-  /** The zxid of the newest answer. The state of the ensemble that this client has seen. */
+  /** The zxid of the newest answer, which identifies the latest state that this client has seen. */
   get lastZxid(): bigint {
     return this.#driver.session.lastZxid
   }
 
   /**
-   * True if the leader may not have heard of the session within its timeout. It may have expired
-   * then, with its ephemeral znodes and locks.
+   * True if the session may have expired, because the leader may not have heard from this client
+   * within the session timeout. Its ephemeral znodes and locks may then be gone.
    */
   get isInDoubt(): boolean {
     return this.#driver.isInDoubt
   }
 
   /**
-   * Makes `isInDoubt` right also if the server has lost the leader and still answers: the client
-   * sends a sync every tenth of the timeout, and counts only answers of the leader. Call it before
-   * you create the ephemeral znode, as locks do. Returns a function that ends this.
+   * Keeps `isInDoubt` accurate even if the server has lost contact with the leader but still
+   * answers. The client then sends a sync ten times per session timeout, and counts only answers
+   * that come from the leader. Call this method before you create the ephemeral znode, as the lock
+   * recipe does. Returns a function that ends the guard.
    */
   guardSession(): () => void {
     return this.#driver.guard()
   }
 
-  /** Calls `listener` for each such event. Returns a function that removes the listener. */
+  /** Calls `listener` each time the event occurs. Returns a function that removes the listener. */
   on(event: ClientEvent, listener: StateListener): () => void {
     return this.#driver.events.add(event, listener)
   }
@@ -121,14 +122,15 @@ export class ZkClient {
     return this.#driver.events.add(event, listener, true)
   }
 
-  /** Removes a listener of `on` or `once`. */
+  /** Removes a listener that was added with `on` or `once`. */
   off(event: ClientEvent, listener: StateListener): void {
     this.#driver.events.remove(event, listener)
   }
 
   /**
    * Waits before a refused request is repeated: up to 0.1 s after the first failure, twice as long
-   * after each further one, and at most 2 s. Ends early when the state changes.
+   * after each further one, and at most 2 s. The wait ends early when the state of the client
+   * changes.
    */
   async backOff(failures: number, options: Abortable = NO_OPTIONS): Promise<void> {
     const asked = { operation: 'backOff', path: undefined }
@@ -137,14 +139,14 @@ export class ZkClient {
     await this.#driver.backOff(failures, options.signal)
   }
 
-  /** A random UUID, for unique names. */
+  /** Returns a random UUID, which is useful for unique znode names. */
   uuid(): string {
     return this.#driver.uuid()
   }
 
   /**
-   * Returns a client with the same session and the root `path`. `path` is a full path on the
-   * server, also if this client has a root.
+   * Returns a client that shares this session and uses `path` as its root. `path` is a full path on
+   * the server, even if this client already has a chroot.
    */
   withChroot(path: string): ZkClient {
     if (path !== '') this.#chroot.full('withChroot', path)
@@ -196,7 +198,7 @@ export class ZkClient {
     )
   }
 
-  /** Sets the data of a znode, or creates the znode with it. */
+  /** Sets the data of a znode, and creates the znode if it is missing. */
   async createOrSet(
     path: string,
     data: znodes.Data,
@@ -226,7 +228,7 @@ export class ZkClient {
     return await this.#ask('setData', path, fields, options)
   }
 
-  /** `setData` with the JSON of a value. */
+  /** Like `setData`, but stores the value as JSON. */
   async setJson(path: string, value: unknown, options: Versioned = NO_OPTIONS): Promise<Stat> {
     const asked = { operation: 'setJson', path }
     checkNoMore(arguments[3], asked)
@@ -234,8 +236,9 @@ export class ZkClient {
   }
 
   /**
-   * Reads a znode and writes what `change` returns. Begins again if another client has written in
-   * between. A missing znode is undefined, and is created. Returns the new content.
+   * Reads a znode, passes its content to `change`, and writes the result. Starts again if another
+   * client has written in between. If the znode is missing, `change` gets undefined and the znode
+   * is created. Returns the new content.
    */
   async update(
     path: string,
@@ -249,7 +252,10 @@ export class ZkClient {
     return new znodes.ZnodeData(znodes.bytesOf(data, asked), stat)
   }
 
-  /** `update` for JSON. A missing or empty znode is undefined. Returns the new value. */
+  /**
+   * Like `update`, but parses and stores JSON. If the znode is missing or empty, `change` gets
+   * undefined. Returns the new value.
+   */
   async updateJson<T>(
     path: string,
     change: (current: T | undefined) => T | Promise<T>,
@@ -265,7 +271,7 @@ export class ZkClient {
     return (await this.update(path, changeJson, options)).json() as T
   }
 
-  /** `version` is compared with the znode's `aversion`. */
+  /** Replaces the ACL of a znode. The option `version` is compared with the znode's `aversion`. */
   async setAcl(
     path: string,
     acl: readonly znodes.AclEntry[],
@@ -309,7 +315,10 @@ export class ZkClient {
 
   // ----------------------------------------------------------------------------------- reading
 
-  /** Returns undefined if the znode does not exist. A watch then reports its creation. */
+  /**
+   * Returns the stat of a znode, or undefined if the znode does not exist. In that case, a watch
+   * reports its creation.
+   */
   async exists(path: string, options: Watched = NO_OPTIONS): Promise<Stat | undefined> {
     checkOptions(options, RULES.watched, { operation: 'exists', path }, arguments[2])
     const { stat } = await askRead(this.#driver, this.#chroot, EXISTS, path, options)
@@ -321,7 +330,10 @@ export class ZkClient {
     return await askRead(this.#driver, this.#chroot, GET_DATA, path, options)
   }
 
-  /** The data of a znode parsed as JSON; undefined if it is empty. `T` is not checked. */
+  /**
+   * Returns the data of a znode parsed as JSON, or undefined if the data is empty. The result is
+   * not checked against `T`.
+   */
   async getJson<T = unknown>(path: string, options: Watched = NO_OPTIONS): Promise<T | undefined> {
     const asked = { operation: 'getJson', path }
     checkNoMore(arguments[2], asked)
@@ -346,28 +358,28 @@ export class ZkClient {
     return { acl: entries, stat }
   }
 
-  /** Number of znodes below this one, at any depth. */
+  /** Returns the number of znodes below this one, at any depth. */
   async getAllChildrenNumber(path: string, options: Abortable = NO_OPTIONS): Promise<number> {
     checkOptions(options, ABORTABLE, { operation: 'getAllChildrenNumber', path }, arguments[2])
     const fields = { path: this.#chroot.full('getAllChildrenNumber', path) }
     return await this.#ask('getAllChildrenNumber', path, fields, options)
   }
 
-  /** Paths of this session's ephemeral znodes that start with this prefix. */
+  /** Returns the paths of this session's ephemeral znodes that start with this prefix. */
   async getEphemerals(
     prefix: string = '/',
     options: Abortable = NO_OPTIONS,
   ): Promise<readonly string[]> {
     checkOptions(options, ABORTABLE, { operation: 'getEphemerals', path: prefix }, arguments[2])
-    // A prefix is the beginning of a path, and '' that of all paths.
+    // A prefix need not be a valid path. The empty prefix matches all paths.
     const fields = { path: this.#chroot.full('getEphemerals', prefix || '/', '0') }
     const paths = await this.#ask('getEphemerals', prefix, fields, options)
     return (paths ?? []).map(path => this.#chroot.strip(path))
   }
 
   /**
-   * Several getData and getChildren on one consistent state. A read that fails has its error as
-   * result.
+   * Runs several getData and getChildren operations on one consistent state. If a read fails, its
+   * result is the error.
    */
   async multiRead<const T extends readonly multi.ReadOp<unknown>[]>(
     ops: T,
@@ -379,13 +391,19 @@ export class ZkClient {
     return multi.readResultsOf(ops, results, this.#chroot)
   }
 
-  /** Later reads see every write that was acknowledged before this call, by any client. */
+  /**
+   * Waits until the server has caught up with the leader. Later reads then see every write that was
+   * acknowledged to any client before this call.
+   */
   async sync(path: string = '/', options: Abortable = NO_OPTIONS): Promise<void> {
     checkOptions(options, ABORTABLE, { operation: 'sync', path }, arguments[2])
     await this.#ask('sync', path, { path: this.#chroot.full('sync', path) }, options)
   }
 
-  /** The `server.N=` lines of the ensemble and its `version=`. Empty on a standalone server. */
+  /**
+   * Returns the `server.N=` lines and the `version=` of the ensemble's configuration. On a
+   * standalone server, the data is empty.
+   */
   async getConfig(options: Watched = NO_OPTIONS): Promise<znodes.ZnodeData> {
     checkNoMore(arguments[1], { operation: 'getConfig', path: undefined })
     return await this.withChroot('').getData(CONFIG_PATH, options)
@@ -397,7 +415,10 @@ export class ZkClient {
     return infos.map(({ authScheme, user }) => ({ scheme: authScheme ?? '', user: user ?? '' }))
   }
 
-  /** Adds an identity, on later connections too. `digest` needs `user:password`. */
+  /**
+   * Adds credentials to the session, and sends them again on every later connection. For the scheme
+   * `digest`, `auth` is `user:password`.
+   */
   async addAuth(scheme: string, auth: string | Uint8Array): Promise<void> {
     const asked = { operation: 'addAuth', path: undefined }
     checkNoMore(arguments[2], asked)
@@ -411,8 +432,8 @@ export class ZkClient {
   }
 
   /**
-   * Sends a request that has no method here, with any body. `write` adds the fields after the header,
-   * and `read` gets those of the answer. Paths are full paths on the server.
+   * Sends a raw request, for operations that have no method here. `write` adds the fields after the
+   * header, and `read` parses the answer. The chroot is not applied, so use full paths.
    */
   async request<T>(request: Request<T>, options: Abortable = NO_OPTIONS): Promise<T> {
     checkOptions(options, ABORTABLE, request, arguments[2])
@@ -421,7 +442,7 @@ export class ZkClient {
 
   // ------------------------------------------------------------------------------------ quotas
 
-  /** The limits and the current usage of a subtree. Undefined without a quota. */
+  /** Returns the limits and the current usage of a subtree, or undefined if it has no quota. */
   async getQuota(path: string): Promise<Quota | undefined> {
     checkNoMore(arguments[1], { operation: 'getQuota', path })
     return await getQuota(this.withChroot(''), this.#chroot.full('getQuota', path))
@@ -444,8 +465,8 @@ export class ZkClient {
   // ----------------------------------------------------------------------------------- watching
 
   /**
-   * Watches all events at a path until the watch is closed. Events arrive in a loop, or as calls of
-   * `watch`.
+   * Watches all events at a path until the watch is closed. Read the events with `for await`, or
+   * pass a callback as the option `watch`.
    */
   async addWatch(path: string, options: WatchOptions = NO_OPTIONS): Promise<Watch> {
     checkOptions(options, RULES.watch, { operation: 'addWatch', path }, arguments[2])
@@ -453,8 +474,8 @@ export class ZkClient {
   }
 
   /**
-   * Removes all watches of this type that this client has at a path. Loops over them end. Returns
-   * the kinds of the removed watches.
+   * Removes all watches of this type that this client has at a path. Any `for await` loop over such
+   * a watch ends. Returns the kinds of the removed watches.
    */
   async removeWatches(
     path: string,

@@ -18,7 +18,7 @@ import {
 import { walkSubtree } from './walk.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
 
-/** The part of a ZkClient that matters here. */
+/** The methods of ZkClient that this file needs. */
 interface Znodes extends RetryClient, Requester {
   readonly session: { readonly id: bigint } | undefined
   uuid(): string
@@ -43,10 +43,12 @@ interface Parents {
   readonly signal?: Signal | undefined
 }
 
-/** The options of a single request. */
+/** The options of a plain create, which needs only one request. */
 type Plain = CreateOptions & { readonly signal?: Signal | undefined }
 
-/** Repeats `request` after it has created `parent` and the missing znodes above it. */
+/**
+ * Runs `request`. If `parent` is missing, creates it with its missing ancestors and tries again.
+ */
 export async function below<T>(
   zk: Znodes,
   parent: string,
@@ -59,7 +61,8 @@ export async function below<T>(
     } catch (error) {
       // The root is missing only if it is a chroot, which lies outside the client's subtree.
       if (!hasCode(error, 'noNode') || parent === '' || parent === '/') throw error
-      // From the bottom up, because the client may have no rights in the znodes that exist.
+      // Create from the bottom up, because the client may have no permissions on the existing
+      // ancestors.
       const create = (): Promise<unknown> => zk.create(parent, null, parents)
       await unless('nodeExists', below(zk, parentOf(parent), parents, create))
     }
@@ -67,8 +70,8 @@ export async function below<T>(
 }
 
 /**
- * Creates a znode once, also if answers are lost: `create` is repeated only if no znode has its
- * unique name. The names are those of Curator's protection mode.
+ * Creates a znode exactly once, even if answers are lost: `create` is repeated only if no znode has
+ * its unique name. The names are those of Curator's protection mode.
  */
 export async function createProtected(
   zk: Znodes,
@@ -84,7 +87,7 @@ export async function createProtected(
       return await create(childOf(parent, prefix))
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
-      // Also after an abort, because the caller must then delete the znode.
+      // Look for the znode even after an abort, because the caller must then delete it.
       const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
       await retry.after(error)
@@ -100,20 +103,21 @@ async function find(zk: Znodes, parent: string, prefix: string): Promise<Created
     const stat = await zk.exists(path)
     if (stat === undefined) continue
     if (stat.ephemeralOwner === 0n || stat.ephemeralOwner === zk.session?.id) return { path, stat }
-    // The client has given up that session, and the servers are about to end it.
+    // The znode belongs to a session that the client has given up, and that the servers will soon
+    // end.
     await unless('noNode', zk.delete(path))
   }
   return undefined
 }
 
-/** `create` with the options `parents` and `protected`. */
+/** Implements `create` with the options `parents` and `protected`. */
 export async function createWith(
   zk: Znodes,
   path: string,
   data: Data,
   { parents, protected: isProtected, signal, ...options }: Plain & Compound,
 ): Promise<Created> {
-  // With an ACL that permits no children, the first parent would be the last znode.
+  // If the parents got an ACL that forbids children, nothing could be created below the first one.
   const acl = options.acl?.some(({ perms }) => perms & Perms.create) ? options.acl : undefined
   const create = (at: string, more: Pick<Plain, 'signal'>): Promise<Created> => {
     const request = (): Promise<Created> => zk.create(at, data, { ...options, ...more })
@@ -128,8 +132,8 @@ export async function createWith(
 
 export interface Compound {
   /**
-   * Creates missing parents, persistent and empty. They get the same ACL, or `OPEN` if that permits
-   * no children.
+   * Creates missing parents as empty, persistent znodes. They get the same ACL as the new znode, or
+   * `OPEN` if that ACL doesn't allow creating children.
    */
   readonly parents?: boolean | undefined
   /**
@@ -168,7 +172,7 @@ export async function update(
       if (current === undefined) return { data, stat: (await zk.create(path, data, options)).stat }
       return { data, stat: await zk.setData(path, data, { version: current.stat.version, signal }) }
     } catch (error) {
-      // Another client was faster.
+      // Check whether another client has written first.
       const isLate =
         current === undefined
           ? hasCode(error, 'nodeExists')
@@ -178,18 +182,24 @@ export async function update(
   }
 }
 
-/** Deletes a znode and all below it, also what others create meanwhile. The root itself stays. */
+/**
+ * Deletes a znode and everything below it, including znodes that other clients create meanwhile.
+ * `/` itself is never deleted.
+ */
 export async function deleteTree(zk: Znodes, path: string, options: Versioned): Promise<void> {
   const { signal } = options
   if (path === '/') {
     for (let isEmpty = false; !isEmpty; ) isEmpty = await deleteBelow(zk, path, signal)
     return
   }
-  // Servers check the right and the version before the children, so a refusal deletes nothing.
+  // Servers check the permission and the version before the children, so a refusal deletes nothing.
   while (!(await isDeleted(zk.delete(path, options)))) await deleteBelow(zk, path, signal)
 }
 
-/** False if a znode stays, because another client has given it a new child. */
+/**
+ * Deletes the descendants of `top`. Returns false if one of them remains because another client has
+ * given it a new child.
+ */
 async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<boolean> {
   const isGone = (path: string): Promise<boolean> =>
     isDeleted(unless('noNode', zk.delete(path, { signal })))
@@ -207,7 +217,7 @@ async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<bo
   return isEmpty
 }
 
-/** False if the znode has children. */
+/** Waits for a delete. Returns false if it failed because the znode has children. */
 async function isDeleted(request: Promise<unknown>): Promise<boolean> {
   return (
     (await unless(

@@ -2,20 +2,23 @@
 import { AnswerFrames, type AnswerHandler, RequestFrames } from '../lib/wire/client-frames.ts'
 import { Xid } from '../lib/wire/opcodes.ts'
 
-/** Load balancers end connections that are idle for long. Java pings every ten seconds at least. */
+/**
+ * The longest interval between pings, because load balancers close idle connections. The Java
+ * client pings at least every ten seconds.
+ */
 const PING_MAX_MS = 9500
 
 export class Connection {
   readonly #handler: AnswerHandler
-  /** Requests for the next `take`. */
+  /** The requests that the next call of `take` returns. */
   requests: RequestFrames = new RequestFrames()
   #answers: AnswerFrames | undefined = undefined
   #heardMs = 0
   /** When the last request or ping was sent. */
   #askedMs = 0
-  /** When the last request or ping was sent that has an answer. */
+  /** The send time of the latest request or ping that has been answered. */
   #reachedMs = 0
-  /** When the pings without an answer were sent. */
+  /** The send times of the unanswered pings. */
   #pingsMs: number[] = []
 
   constructor(handler: AnswerHandler) {
@@ -37,13 +40,13 @@ export class Connection {
     this.#pingsMs = []
   }
 
-  /** No more answers are handled, not even those that have arrived. */
+  /** Stops handling answers, including those that have already arrived. */
   close(): void {
     this.#answers?.close()
     this.#answers = undefined
   }
 
-  /** Handles the answers. Throws JuteError if the bytes are none. */
+  /** Handles the answers. Throws JuteError if the bytes are malformed. */
   received(bytes: Uint8Array, nowMs: number): void {
     this.#heardMs = nowMs
     this.#answers?.received(bytes)
@@ -60,7 +63,7 @@ export class Connection {
     if (xid === Xid.ping) this.#pingsMs.push(nowMs)
   }
 
-  /** The server has answered a request that was sent at this time. */
+  /** Records that the server has answered a request that was sent at `sentMs`. */
   answered(sentMs: number | undefined): void {
     if (sentMs !== undefined && sentMs > this.#reachedMs) this.#reachedMs = sentMs
   }
@@ -69,14 +72,15 @@ export class Connection {
     this.answered(this.#pingsMs.shift())
   }
 
-  /** The client sends a ping at this time. */
+  /** When the next ping is due. */
   pingAtMs(timeoutMs: number): number {
     return this.#askedMs + Math.min(PING_MAX_MS, timeoutMs / 3)
   }
 
   /**
-   * The client gives up the server at this time. The server counts from what it has received, and
-   * neither a notification nor a late answer shows that requests still arrive.
+   * When the client gives up on this server. The server measures the session timeout from the last
+   * request that it received, and neither a notification nor a late answer proves that requests
+   * still reach it.
    */
   giveUpAtMs(timeoutMs: number): number {
     return this.#reachedMs + (timeoutMs * 2) / 3

@@ -1,13 +1,14 @@
 /**
- * How long a session certainly exists: for its timeout after the leader last heard of the client.
- * A follower answers at once, but tells the leader only with the next ping between them (client.md
- * "Session expiry"). So a request counts only when the same server has answered a much later one.
+ * Tracks until when a session certainly exists, which is one session timeout after the leader last
+ * heard of the client. A follower answers at once, but tells the leader only with the next ping
+ * between them (client.md "Session expiry"). So a request counts as contact with the leader only
+ * when the same server has answered a much later one.
  */
 import { Xid } from '../lib/wire/opcodes.ts'
 
 /**
- * The share of the timeout within which a follower reports a request. It needs half a tick, and a
- * session lasts two ticks unless `minSessionTimeout` is lowered.
+ * The share of the session timeout within which a follower reports a request to the leader. That
+ * takes half a tick, and a session lasts at least two ticks unless `minSessionTimeout` is lowered.
  */
 const REPORT_SHARE = 0.3
 /** The share of the timeout between two probes of a guarded session. */
@@ -19,10 +20,12 @@ const SAMPLE_SHARE = 0.02
 
 const NEVER = Number.POSITIVE_INFINITY
 
-/** A request that the server has heard. */
+/** A request that the server has received, and that keeps the session alive. */
 interface Touch {
   readonly sentMs: number
-  /** The leader knows of it if the server still answers a request of this time. */
+  /**
+   * The leader knows of the request once the server answers another one sent at this time or later.
+   */
   readonly reportedMs: number
 }
 
@@ -31,20 +34,24 @@ export class Contact {
   #confirmedMs = Number.NEGATIVE_INFINITY
   /** The touches of this connection, oldest first. */
   #touches: Touch[] = []
-  /** The oldest request whose answer will prove more than is known. 0: none. */
+  /**
+   * The oldest request whose answer will prove more than is known. It is 0 if there is no such
+   * request.
+   */
   #xid = 0
   #xidMs = 0
   /** Pings have no numbers, so only the answer to the last open one counts. */
   #openPings = 0
   #pingMs = 0
-  /** `#confirmedMs` when `doubts` was true for the last time. */
+  /** The value of `#confirmedMs` when `doubts` last returned true. */
   #doubtedMs = Number.NEGATIVE_INFINITY
   #guards = 0
   #nextProbeMs = 0
 
   /**
-   * Only answers that come from the leader count. A follower that has lost the leader answers pings
-   * and reads until `syncLimit` has passed, which can be longer than the session's timeout.
+   * Whether only answers from the leader count as contact. A follower that has lost the leader
+   * answers pings and reads until `syncLimit` has passed, which can be longer than the session's
+   * timeout.
    */
   get isGuarded(): boolean {
     return this.#guards > 0
@@ -64,19 +71,22 @@ export class Contact {
     return this.#confirmedMs + timeoutMs
   }
 
-  /** When the session becomes uncertain. Infinity if that has been reported. */
+  /** When the session will be in doubt, or Infinity if the doubt has already been reported. */
   doubtMs(timeoutMs: number): number {
     return this.#confirmedMs === this.#doubtedMs ? NEVER : this.certainUntilMs(timeoutMs)
   }
 
-  /** The session has become uncertain. True only once for each contact. */
+  /** Whether the session has just come into doubt. Returns true only once after each contact. */
   doubts(nowMs: number, timeoutMs: number): boolean {
     if (nowMs < this.doubtMs(timeoutMs)) return false
     this.#doubtedMs = this.#confirmedMs
     return true
   }
 
-  /** When the session needs another request to stay certain: a sync if it is guarded, or a ping. */
+  /**
+   * When the client must send another request to keep the session out of doubt. That request is a
+   * sync if the session is guarded, and a ping otherwise.
+   */
   probeAtMs(timeoutMs: number): number {
     if (this.#xid !== 0) return NEVER
     if (this.isGuarded) return this.#nextProbeMs
@@ -89,30 +99,39 @@ export class Contact {
     this.#nextProbeMs = nowMs + timeoutMs * PROBE_SHARE
   }
 
-  /** A guarded session leaves a silent server early, so that another one can confirm it in time. */
+  /**
+   * When a guarded session leaves a silent server. It leaves early, so that another server can
+   * confirm the session in time.
+   */
   giveUpAtMs(heardMs: number, timeoutMs: number): number {
     if (!this.isGuarded || this.#xid === 0) return NEVER
     return Math.max(heardMs, this.#xidMs) + timeoutMs * SILENCE_SHARE
   }
 
-  /** A server has accepted the session, for which it has asked the leader. */
+  /** Records that a server has accepted the session, which it does only after asking the leader. */
   accepted(sentMs: number, nowMs: number): void {
     if (!this.isGuarded) {
       this.#confirmedMs = sentMs
       return
     }
-    // That leader may have been replaced without knowing it.
+    // The leader that the server asked may already have been replaced without knowing it.
     this.#touches.push({ sentMs, reportedMs: nowMs })
     this.#nextProbeMs = nowMs
   }
 
-  /** The session has expired, so there is nothing to doubt until the next one. */
+  /**
+   * Resets the state after the session has expired. There is no doubt until the next session
+   * begins.
+   */
   forget(): void {
     this.#confirmedMs = Number.NEGATIVE_INFINITY
     this.#doubtedMs = Number.NEGATIVE_INFINITY
   }
 
-  /** The connection has ended: open requests have no answer, and the server may report nothing. */
+  /**
+   * Forgets the open requests of a lost connection, which the server may never report to the
+   * leader.
+   */
   lost(): void {
     this.#xid = 0
     this.#openPings = 0
@@ -132,7 +151,8 @@ export class Contact {
   answered(xid: number, isOk: boolean, nowMs: number, timeoutMs: number): void {
     if (xid === this.#xid) {
       this.#xid = 0
-      // A follower refuses some writes without the leader.
+      // An error is no proof of contact, because a follower refuses some writes without asking the
+      // leader.
       if (isOk || !this.isGuarded) this.#heard(this.#xidMs, nowMs, timeoutMs)
     } else if (xid === Xid.ping && this.#openPings > 0 && --this.#openPings === 0) {
       if (!this.isGuarded) this.#heard(this.#pingMs, nowMs, timeoutMs)

@@ -14,9 +14,9 @@ import { Watches } from './watches.ts'
 /** The events of a connection. */
 export interface LinkEvents {
   opened(): void
-  /** The bytes may be reused afterwards. */
+  /** Delivers received bytes. The transport may reuse the array after the call. */
   received(bytes: Uint8Array): void
-  /** The connection has ended or could not be opened. */
+  /** Reports that the connection has ended or could not be opened. */
   lost(reason: string): void
 }
 
@@ -30,16 +30,16 @@ export interface Transport {
   send(bytes: Uint8Array): void
 }
 
-/** The message of the tracing channel `zkcluster:request`. Node.js adds `result` or `error`. */
+/** A message on the tracing channel `zkcluster:request`. Node.js adds `result` or `error`. */
 export interface RequestMessage {
   readonly operation: string
-  /** As the caller gave it, relative to the chroot. */
+  /** The path as the caller gave it, relative to the chroot. */
   readonly path: string | undefined
   /** `host:port` of the server at the time of the call. */
   readonly server: string | undefined
 }
 
-/** The message of the channel `zkcluster:state`. */
+/** A message on the diagnostics channel `zkcluster:state`. */
 export interface StateMessage {
   readonly state: SessionState
   readonly error: ZkError | undefined
@@ -47,7 +47,7 @@ export interface StateMessage {
   readonly sessionId: bigint | undefined
 }
 
-/** Tells observers outside the program's own code what the client does. */
+/** Publishes the client's requests and states to tracing and metrics tools. */
 export interface Diagnostics {
   isTracing(): boolean
   trace<T>(message: RequestMessage, request: () => Promise<T>): Promise<T>
@@ -87,19 +87,24 @@ export class Driver implements SessionOutputs {
     return this.#ports.transport.server
   }
 
-  /** The leader may not have heard of the session within its timeout, so it may have expired. */
+  /**
+   * True if the session may have expired, because the leader may not have heard from the client in
+   * time.
+   */
   get isInDoubt(): boolean {
     return this.#nowMs() >= this.session.certainUntilMs
   }
 
-  /** A random UUID. */
   uuid(): string {
     const word = (): string => this.#ports.random.int(0x10000).toString(16).padStart(4, '0')
     const [a, b, c, d, e, f] = Array.from({ length: 6 }, word)
     return `${a}${b}-${c}-4${word().slice(1)}-a${word().slice(1)}-${d}${e}${f}`
   }
 
-  /** Ends early with the next state, because another server may accept the request. */
+  /**
+   * Waits before a retry. A change of state ends the wait early, because another server may accept
+   * the request.
+   */
   async backOff(failures: number, signal: Signal | undefined): Promise<void> {
     if (this.session.isOver) return
     const { timers, random } = this.#ports
@@ -138,7 +143,10 @@ export class Driver implements SessionOutputs {
     this.session.flush(this.#nowMs())
   }
 
-  /** Returns a function that ends the guard. */
+  /**
+   * Starts guarding the session (see `ZkClient.guardSession`). Returns a function that ends the
+   * guard.
+   */
   guard(): () => void {
     this.session.guard(this.#nowMs())
     this.#arm()
@@ -233,7 +241,7 @@ export class Driver implements SessionOutputs {
     return this.#ports.clock.monotonicMs()
   }
 
-  /** A single alarm. It may fire too early, but never too late. */
+  /** Sets the driver's only timer. The timer may fire too early, but never too late. */
   #arm(): void {
     const { wakeAtMs } = this.session
     if (wakeAtMs >= this.#alarmAtMs) return

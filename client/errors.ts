@@ -5,7 +5,7 @@ import { parentOf } from '../lib/wire/paths.ts'
 /** ZooKeeper's names of errors, in camel case: `noNode`, `badVersion`, `sessionExpired`. */
 export type ZkErrorCode = Exclude<keyof typeof ErrorCode, 'ok'>
 
-/** Explanations for codes whose name says too little. */
+/** Explanations for codes whose name isn't self-explanatory. */
 const REASONS: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   noNode: 'there is no such znode',
   nodeExists: 'the znode already exists',
@@ -49,12 +49,15 @@ export interface Asked {
 }
 
 export interface ErrorDetails {
-  /** Replaces the explanation of the code. */
+  /** A text to use instead of the standard explanation of the code. */
   readonly reason?: string | undefined
   readonly mayHaveHappened?: boolean
 }
 
-/** A failed request. `code` is the reason, `operation` and `path` name the request. */
+/**
+ * The error of a failed request. `code` says why it failed, and `operation` and `path` name the
+ * request.
+ */
 export class ZkError extends Error {
   readonly code: ZkErrorCode
   /** The explanation in `message`, without the request and the code. */
@@ -62,7 +65,8 @@ export class ZkError extends Error {
   readonly operation: string
   readonly path: string | undefined
   /**
-   * True if the answer was lost, so the change may have been made. False if it certainly was not.
+   * True if the answer was lost, so the change may have been made. False if the change certainly
+   * wasn't made.
    */
   readonly mayHaveHappened: boolean
 
@@ -88,12 +92,18 @@ export function replyError(err: number, asked: Asked): ZkError {
 
 const WATCHING: ReadonlySet<string> = new Set(['exists', 'getData', 'getChildren', 'addWatch'])
 
-/** Quotas limit only writes. For a read, `quotaExceeded` means that its watch was refused. */
+/**
+ * Whether a read failed because the server refused its watch. Quotas limit only writes, so
+ * `quotaExceeded` can mean nothing else for a read.
+ */
 export function isWatchRefusal(error: unknown): boolean {
   return error instanceof ZkError && error.code === 'quotaExceeded' && WATCHING.has(error.operation)
 }
 
-/** What a code means for this operation. Undefined: the code says enough. */
+/**
+ * Explains what a code means for this operation. Returns undefined if the code needs no
+ * explanation.
+ */
 function causeOf(code: ZkErrorCode, { operation, path }: Asked): string | undefined {
   if (code === 'quotaExceeded' && WATCHING.has(operation)) {
     return 'the server refuses another watch: it is short of memory, or this session has reached session.maxWatches'

@@ -5,8 +5,9 @@ import type { SessionState } from './session.ts'
 export type StateListener = (state: SessionState, error: ZkError | undefined) => void
 
 /**
- * `state` reports each change of the state, and the name of a state only that one. `doubt` and
- * `certain` report that `isInDoubt` has become true or false.
+ * The events of a client. `state` fires on every change of the session's state, and an event named
+ * after a state fires when the session enters that state. `doubt` and `certain` fire when
+ * `isInDoubt` becomes true and false.
  */
 export type ClientEvent = 'state' | SessionState | 'doubt' | 'certain'
 
@@ -22,10 +23,12 @@ const EVENTS: readonly ClientEvent[] = [
 ]
 
 export class Events {
-  /** True: the listener is called once. */
+  /** The listeners of each event. A listener's value is true if it is called only once. */
   readonly #listeners = new Map(EVENTS.map(event => [event, new Map<StateListener, boolean>()]))
 
-  /** Returns a function that removes the listener. Throws ZkError for an unknown event. */
+  /**
+   * Adds a listener, and returns a function that removes it. Throws ZkError for an unknown event.
+   */
   add(event: ClientEvent, listener: StateListener, isOnce: boolean = false): () => void {
     const listeners = this.#of(isOnce ? 'once' : 'on', event, listener)
     listeners.set(listener, isOnce)
@@ -36,10 +39,13 @@ export class Events {
     this.#of('off', event, listener).delete(listener)
   }
 
-  /** An exception in a listener becomes an unhandled rejection, and the others still run. */
+  /**
+   * Calls the listeners. An exception in one of them becomes an unhandled rejection, and the others
+   * still run.
+   */
   tell(event: ClientEvent, state: SessionState, error?: ZkError): void {
     const listeners = this.#listeners.get(event)!
-    // A copy, because a listener that is added now waits for the next event.
+    // Iterate over a copy, because a listener that is added now must wait for the next event.
     for (const [listener, isOnce] of new Map(listeners)) {
       if (!listeners.has(listener)) continue
       if (isOnce) listeners.delete(listener)

@@ -16,7 +16,10 @@ interface Options {
   readonly signal: Signal | undefined
 }
 
-/** The watch that `watch` creates ends with the client. */
+/**
+ * Yields the content of a znode after each change. The watch that `watch` creates must end when the
+ * client does.
+ */
 export async function* follow(
   client: Readable,
   path: string,
@@ -27,7 +30,7 @@ export async function* follow(
   const options = { signal, watch: changes.notify }
   const onAbort = (): void => {
     changes.end(signal?.reason)
-    // The loop may not ask for the next value any more.
+    // Close the watch here, because the caller's loop may never ask for the next value.
     void changes.close()
   }
   signal?.addEventListener('abort', onAbort)
@@ -53,7 +56,7 @@ export async function* follow(
       else retry = new Retry(client, signal)
     }
   } catch (error) {
-    // A loop ends with its client, also if the client closes while the loop reads.
+    // The loop ends without an error when the client closes, even in the middle of a read.
     if (!isBegun || !hasCode(error, 'closing')) throw error
   } finally {
     signal?.removeEventListener('abort', onAbort)
@@ -64,7 +67,7 @@ export async function* follow(
 interface Found {
   /** Undefined if the znode does not exist. */
   readonly value: ZnodeData | undefined
-  /** The server has refused the watch, so the loop must poll. */
+  /** Set if the server has refused the watch, in which case the loop must poll. */
   readonly refusal?: unknown
 }
 

@@ -1,4 +1,4 @@
-/** The identities of a client. Each new connection must send them again. */
+/** The credentials of a client, which it must send again on each new connection. */
 import type { Hash, Random } from '../lib/base/ports.ts'
 import type { Opening } from '../lib/kerberos/sasl-gssapi.ts'
 import type { RequestFrames } from '../lib/wire/client-frames.ts'
@@ -30,25 +30,25 @@ export interface SaslUser {
 /** Kerberos tickets for the server of the present connection. */
 export interface TicketSource {
   /**
-   * Asks for the beginning of a log-in, which may need the KDC. `done` gets it, or the reason why
-   * there is none. It is never called at once.
+   * Gets the first message of a login, which may require asking the KDC. `done` receives that
+   * message, or the reason for a failure, and is always called asynchronously.
    */
   open(done: (opening: Opening | string) => void): void
 }
 
-/** This connection cannot log in, but the next one may. */
+/** Thrown when the login fails on this connection but may succeed on the next one. */
 export class LoginInterrupted extends Error {}
 
 /**
- * Throws ZkError for values that JavaScript allows but no request can contain. They would be sent
- * on every connection, long after the call.
+ * Checks the arguments of `addAuth`, and throws ZkError if they can't be encoded. Otherwise they
+ * would fail on every connection, long after the call.
  */
 export function authInfoOf(scheme: string, auth: string | Uint8Array, asked: Asked): AuthInfo {
   if (typeof scheme === 'string') return { scheme, auth: bytesOf(auth, asked) ?? EMPTY }
   throw new ZkError('badArguments', asked, { reason: 'the scheme must be a string' })
 }
 
-/** `waiting`: the caller of `addAuth`, until the first answer arrives. */
+/** An identity. `waiting` is the caller of `addAuth`, and is set until the first answer arrives. */
 interface Entry extends AuthInfo {
   waiting: { readonly done: (error?: ZkError) => void; readonly deadlineMs: number } | undefined
 }
@@ -60,7 +60,7 @@ const EMPTY: Uint8Array = new Uint8Array(0)
 export interface LoginPorts {
   readonly hash: Hash
   readonly random: Random
-  /** Absent: the client does not use Kerberos. */
+  /** Absent if the client does not use Kerberos. */
   readonly tickets?: TicketSource | undefined
 }
 
@@ -74,7 +74,7 @@ export class Login {
   #unanswered: Entry[] = []
   #side: SaslSide | undefined = undefined
   #opening: Opening | undefined = undefined
-  /** A server has accepted a ticket of this client. */
+  /** True once a server has accepted a ticket of this client. */
   #isProven = false
 
   constructor(
@@ -107,8 +107,8 @@ export class Login {
   }
 
   /**
-   * Without a ticket, a new client throws ZkError. A client that has logged in before throws
-   * LoginInterrupted, so that its session survives a KDC that is down.
+   * Continues a Kerberos login. If there is no ticket, a new client throws ZkError. A client that
+   * has logged in before throws LoginInterrupted, so that its session survives a KDC that is down.
    */
   ticketCame(opening: Opening | string, requests: RequestFrames): void {
     if (typeof opening === 'string') {
@@ -122,7 +122,7 @@ export class Login {
   /**
    * Handles the answer to a token. Returns whether the exchange is complete. Throws ZkError when
    * the server refuses the user, or cannot prove its own identity. Throws LoginInterrupted when the
-   * ticket may only be older than the server's key.
+   * only problem may be that the ticket is older than the server's key.
    */
   saslAnswered(err: number, reader: Reader, requests: RequestFrames): boolean {
     try {
@@ -166,8 +166,8 @@ export class Login {
   }
 
   /**
-   * Throws ZkError when the server refuses an identity. The server then ends the connection, and
-   * would end the next one too.
+   * Handles the answer to an auth packet. Throws ZkError if the server refuses the identity. The
+   * server then ends the connection, and would end the next one too.
    */
   authAnswered(err: number): void {
     const entry = this.#unanswered.shift()

@@ -46,7 +46,9 @@ export type ReadResults<T extends readonly Op<unknown>[]> = {
 
 /** The error of a multi. None of its operations was executed. */
 export class MultiError extends ZkError {
-  /** Index of the failed operation. `operation` and `path` belong to it too. */
+  /**
+   * The index of the operation that failed. `operation` and `path` also describe that operation.
+   */
   readonly index: number
 
   constructor(error: ZkError, index: number) {
@@ -56,7 +58,7 @@ export class MultiError extends ZkError {
   }
 }
 
-/** Operations for `multi` and `multiRead`. */
+/** Builds the operations for `multi` and `multiRead`. */
 export const op: {
   readonly create: (path: string, data?: Data, options?: CreateOptions) => WriteOp<Created>
   readonly delete: (path: string, version?: number) => WriteOp<undefined>
@@ -131,7 +133,10 @@ function unexpected(result: MultiResult): never {
   throw new ZkError('marshallingError', UNKNOWN, { reason, mayHaveHappened: true })
 }
 
-/** The operations as records of one request. Throws ZkError unless all are of this kind. */
+/**
+ * Converts the operations to the records of one request. Throws ZkError unless all are of this
+ * kind.
+ */
 export function recordsOf(
   ops: readonly Op<unknown>[],
   kind: Op<unknown>['kind'],
@@ -164,8 +169,8 @@ export function resultsOf<const T extends readonly Op<unknown>[]>(
 }
 
 /**
- * Apache before 3.7 answers a create in a multi without a stat, so `statOf` reads it afterwards. The
- * multi has happened, so a read that fails leaves `NO_STAT`.
+ * Apache before 3.7 answers a create in a multi without a stat, so `statOf` reads it afterwards. If
+ * that read fails, the result has `NO_STAT`, because the multi itself has succeeded.
  */
 export async function withStats(
   results: readonly MultiResult[],
@@ -179,7 +184,10 @@ export async function withStats(
   return await Promise.all(results.map(complete))
 }
 
-/** Operations before the failed one return `ok`, those after it `runtimeInconsistency`. */
+/**
+ * Whether this is the operation that made the multi fail. Earlier operations return `ok`, and later
+ * ones `runtimeInconsistency`.
+ */
 function isCause(result: MultiResult): boolean {
   if (result.type !== OpCode.error) return false
   return result.err !== ErrorCode.ok && result.err !== ErrorCode.runtimeInconsistency

@@ -1,4 +1,4 @@
-/** What callers of the client's methods may set. */
+/** The options of the client's methods. */
 
 import { ABORTABLE, FLAG, FUNCTION, LATER, LIST, type Rules } from './arguments.ts'
 import type { Signal } from './ask.ts'
@@ -7,17 +7,23 @@ import type { Watcher } from './watches.ts'
 import { CREATE_RULES, type CreateOptions } from './znodes.ts'
 
 export interface Abortable {
-  /** Ends the waiting, but does not cancel the request on the server. */
+  /**
+   * Stops waiting for the answer. A request that was already sent may still take effect on the
+   * server.
+   */
   readonly signal?: Signal | undefined
 }
 
 export interface Versioned extends Abortable {
-  /** Fails with `badVersion` when the znode has another version. */
+  /** The expected version. The request fails with `badVersion` if the znode has a different one. */
   readonly version?: number | undefined
 }
 
 export interface Watched extends Abortable {
-  /** Called once, with the next change of the data that this request reads. */
+  /**
+   * Sets a one-shot watch. The function is called once, at the next change of what this request has
+   * read.
+   */
   readonly watch?: Watcher | undefined
 }
 
@@ -29,40 +35,52 @@ export interface DeleteOptions extends Versioned {
   readonly recursive?: boolean | undefined
 }
 
-/** The options of `createOrSet` and `update`. Those of a create apply if the znode is missing. */
+/**
+ * The options of `createOrSet` and `update`. The options for creating a znode apply only if the
+ * znode is missing.
+ */
 export interface UpsertOptions
   extends Abortable,
     Omit<CreateOptions, 'sequential'>,
     Pick<Compound, 'parents'> {}
 
 export interface RemovalOptions extends Abortable {
-  /** Also works without a connection: later connections do not restore the watches. */
+  /**
+   * Removes the watches even if the client has no connection. Later connections then don't restore
+   * them.
+   */
   readonly local?: boolean | undefined
-  /** Removes only this watcher, at once. It is no error if the watcher is gone. */
+  /**
+   * Removes only this watcher, at once. It isn't an error if the watcher has already been removed.
+   */
   readonly watch?: Watcher | undefined
 }
 
 export interface WatchOptions extends Abortable {
-  /** Also watches everything below the path, and does not report `childrenChanged`. */
+  /**
+   * Also watches everything below the path. A recursive watch does not report `childrenChanged`.
+   */
   readonly recursive?: boolean | undefined
-  /** Receives the events instead of the loop. */
+  /** A callback that receives the events, as an alternative to a `for await` loop. */
   readonly watch?: Watcher | undefined
 }
 
 export interface Reconfiguration extends Abortable {
-  /** Lines `server.N=host:port:port:role;clientPort` of members that join or change. */
+  /** The lines `server.N=host:port:port:role;clientPort` of the members to add or change. */
   readonly joining?: readonly string[] | undefined
-  /** Ids of members that leave. */
+  /** The ids of the members to remove. */
   readonly leaving?: readonly number[] | undefined
   /** All server lines of the new ensemble, instead of `joining` and `leaving`. */
   readonly members?: readonly string[] | undefined
-  /** Fails unless this is the `version=` of the current configuration. */
+  /**
+   * Makes the change conditional: it fails unless the current configuration has this `version=`.
+   */
   readonly fromConfig?: bigint | undefined
 }
 
 const UPSERT: Rules = { mode: LATER, ttlMs: LATER, acl: LATER, parents: FLAG, ...ABORTABLE }
 
-/** The keys of the types above, for callers without types. */
+/** The allowed keys of each options type, which are checked at run time for JavaScript callers. */
 export const RULES: Readonly<
   Record<
     'create' | 'upsert' | 'delete' | 'versioned' | 'watched' | 'watch' | 'removal' | 'reconfig',

@@ -9,13 +9,13 @@ export interface Signal {
   removeEventListener(type: 'abort', listener: () => void): void
 }
 
-/** The part of a ZkClient that matters here. */
+/** The methods of ZkClient that this file needs. */
 export interface RetryClient {
   readonly isOver: boolean
   backOff(failures: number, options: { readonly signal?: Signal | undefined }): Promise<void>
 }
 
-/** Errors that end with the present connection, server or session. */
+/** Errors that may not recur with another connection, server or session. */
 export const TRANSIENT_ERRORS: readonly ZkErrorCode[] = [
   'connectionLoss',
   'requestTimeout',
@@ -28,7 +28,7 @@ export function hasCode(error: unknown, ...codes: readonly ZkErrorCode[]): error
   return error instanceof ZkError && codes.includes(error.code)
 }
 
-/** The result of a request; undefined if it fails with this code. */
+/** Returns the result of a request, or undefined if the request fails with this code. */
 export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise<T | undefined> {
   try {
     return await request
@@ -38,12 +38,18 @@ export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise
   }
 }
 
-/** The server has not executed the request, and would refuse it again at once. */
+/**
+ * Whether the server has refused the request without executing it, and would refuse an immediate
+ * retry too.
+ */
 export function isRefusal(error: unknown): boolean {
   return hasCode(error, 'notReadOnly', 'throttledOp', 'quotaExceeded')
 }
 
-/** Whether the request can succeed later, with the same client. Callers learn of a full quota. */
+/**
+ * Whether the request can succeed later, with the same client. A full quota is reported to the
+ * caller instead.
+ */
 export function isRetryable(zk: Pick<RetryClient, 'isOver'>, error: unknown): boolean {
   return (hasCode(error, ...TRANSIENT_ERRORS, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
 }
@@ -74,8 +80,8 @@ export class Retry {
 }
 
 /**
- * Repeats a request that may be executed twice, until it has an answer. The signal prevents further
- * attempts, and does not interrupt the present one.
+ * Repeats an idempotent request until it is answered. The signal prevents further attempts, and
+ * does not interrupt the present one.
  */
 export async function persist<T>(
   zk: RetryClient,
@@ -85,7 +91,9 @@ export async function persist<T>(
   return await repeat(new Retry(zk, signal), request, error => isRetryable(zk, error))
 }
 
-/** Like `persist`, but also while a quota is full. For a recipe that restores its state. */
+/**
+ * Like `persist`, but also retries while a quota is full. Recipes use it to restore their state.
+ */
 export async function restore<T>(
   zk: RetryClient,
   request: () => Promise<T>,
@@ -114,8 +122,8 @@ async function repeat<T>(
 }
 
 /**
- * Resolves like `work`, or rejects with the reason of the signal. `undo` then gets the result of
- * the work, which goes on.
+ * Waits for `work`, but rejects as soon as the signal aborts. The work continues in that case, and
+ * its result is passed to `undo`.
  */
 export async function orAbort<T>(
   work: Promise<T>,

@@ -8,11 +8,17 @@ import { hasCode, unless } from './persist.ts'
 import type { Data, ZnodeData } from './znodes.ts'
 
 export interface QuotaLimits {
-  /** Number of znodes, including the top of the subtree. Above it, servers log warnings. */
+  /**
+   * The soft limit for the number of znodes, including the top of the subtree. Above it, servers
+   * log warnings.
+   */
   readonly count?: number | undefined
-  /** Bytes of data. Above it, servers log warnings. */
+  /** The soft limit for the bytes of data. Above it, servers log warnings. */
   readonly bytes?: number | undefined
-  /** Above the hard limits, servers refuse requests. */
+  /**
+   * The hard limit for the number of znodes. Servers refuse requests that would exceed a hard
+   * limit.
+   */
   readonly countHardLimit?: number | undefined
   readonly byteHardLimit?: number | undefined
 }
@@ -93,7 +99,7 @@ function numbersOf({ text }: ZnodeData, path: string): QuotaNumbers {
   throw new ZkError('marshallingError', { operation: 'getQuota', path }, { reason })
 }
 
-/** Only the limits that are set. */
+/** Returns only the limits that are set. */
 function limitsOf(numbers: QuotaNumbers): QuotaLimits {
   return Object.fromEntries(Object.entries(numbers).filter(([, value]) => value >= 0))
 }

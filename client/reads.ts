@@ -11,7 +11,7 @@ import { tidy } from './watching.ts'
 import { ZnodeData } from './znodes.ts'
 
 export interface Children {
-  /** Names, not paths, in no particular order. */
+  /** The names of the children, without their parent's path, in no particular order. */
   readonly children: readonly string[]
   readonly stat: Stat
 }
@@ -26,7 +26,7 @@ interface ReadMethod<T extends Found> extends Pick<Request<T>, 'read' | 'readMis
   /** The client's method. */
   readonly operation: string
   readonly name: 'exists' | 'getData' | 'getChildren2'
-  /** The watch that it sets on an existing znode. */
+  /** The kind of watch that the method sets on an existing znode. */
   readonly kind: 'data' | 'child'
 }
 
@@ -100,7 +100,7 @@ async function askWatched<T>(
     return await ask(driver, request, signal)
   } finally {
     done()
-    // The server sets the watch also if the client does not wait for the answer.
+    // The server sets the watch even if the client does not wait for the answer.
     if (signal?.aborted === true) void tidy(driver, full)
   }
 }

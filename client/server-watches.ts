@@ -1,12 +1,12 @@
 /**
- * What the server of the current connection watches for this client. Before 3.9, Apache keeps one
+ * Tracks the watches that the current server holds for this client. Before 3.9, Apache keeps one
  * mode for each path and connection, so a one-shot watch replaces a persistent or recursive one
  * (ZOOKEEPER-4466). Therefore a read asks for no watch where a persistent one reports the event.
  */
 
 /**
- * One-shot watches come from getData (`data`), from exists on a missing znode (`exist`) and from
- * getChildren (`child`).
+ * The kinds of watches. A one-shot watch is `data` if getData set it, `exist` if exists set it on a
+ * missing znode, and `child` if getChildren set it.
  */
 export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive'
 
@@ -17,9 +17,12 @@ export type WatchType = 'children' | 'data' | 'any' | LastingKind
 
 export const PERSISTENT_KINDS: readonly LastingKind[] = ['persistent', 'recursive']
 
-/** Uses full paths on the server. */
+/** The persistent and recursive watches on the server, by their full paths. */
 export class ServerWatches {
-  /** Changed when a request is written, so it is what the server has for the next request. */
+  /**
+   * Updated when a request is written, so it shows what the server will have when the next request
+   * arrives.
+   */
   readonly #paths = { persistent: new Set<string>(), recursive: new Set<string>() }
 
   has(kind: LastingKind, path: string): boolean {
@@ -40,7 +43,7 @@ export class ServerWatches {
       if (type === 'any' || type === kind) this.#paths[kind].delete(path)
   }
 
-  /** A new connection begins with these watches. */
+  /** Records the watches that were restored on a new connection. */
   restored(kind: LastingKind, paths: Iterable<string>): void {
     this.#paths[kind] = new Set(paths)
   }
@@ -56,7 +59,8 @@ export class ServerWatches {
       if (!usesData) return ['data']
       return used.has('child') ? [] : ['children']
     }
-    // Those servers could not end a recursive watch, so it stays as long as any other at its path.
+    // Older servers can't remove a recursive watch alone, so it stays as long as any other watch at
+    // its path.
     const isNeeded = used.has('persistent') || used.has('child') || !this.has('recursive', path)
     return this.has('persistent', path) && !isNeeded ? ['persistent'] : []
   }

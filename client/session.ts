@@ -23,8 +23,9 @@ export type SessionState =
   /** The server has no quorum and answers only reads. */
   | 'read-only'
   /**
-   * A server has said so, or none was reached for 4/3 of the timeout. The ephemeral znodes are
-   * lost. This is the final state unless the client opens a new session.
+   * A server has reported that the session expired, or no server was reached for 4/3 of the session
+   * timeout. The ephemeral znodes are lost. This is the final state unless the client opens a new
+   * session.
    */
   | 'expired'
   | 'closed'
@@ -36,7 +37,10 @@ export interface SessionOptions {
   readonly readOnly: boolean
   /** Opens a new session after the old one has expired. */
   readonly renew: boolean
-  /** Longer requests are refused, because a server would close the connection. */
+  /**
+   * The maximum size of a request. Longer ones fail locally, because a server would close the
+   * connection.
+   */
   readonly requestMaxBytes: number
   /** An existing session to resume. */
   readonly session?: Credentials | undefined
@@ -44,7 +48,7 @@ export interface SessionOptions {
   readonly auth: readonly AuthInfo[]
 }
 
-/** The actions of the session. */
+/** The effects that the session asks its driver to perform. */
 export interface SessionOutputs {
   /** Opens a connection to any server. `opened` or `lost` reports the result. */
   dial(): void
@@ -52,28 +56,31 @@ export interface SessionOutputs {
   hangUp(): void
   /** Asks for a Kerberos ticket for this connection. `ticketCame` reports the result. */
   askForTicket(): void
-  /** The receiver owns the bytes. */
+  /** Sends bytes to the server. The callee may keep the array. */
   send(bytes: Uint8Array): void
   changed(state: SessionState, error: ZkError | undefined): void
-  /** The leader may not have heard of the session within its timeout, so it may have expired. */
+  /**
+   * Reports that the session may have expired, because the leader may not have heard from the
+   * client in time.
+   */
   doubted(): void
-  /** The session is certain again, or for the first time. */
+  /** Reports that the session is known to exist, for the first time or after a doubt. */
   confirmed(): void
 }
 
-/** The credentials with which another connection resumes the session. */
+/** The id and password of a session, with which another connection can resume it. */
 export interface Credentials {
   readonly id: bigint
   readonly password: Uint8Array
 }
 
 type Phase =
-  /** Waits before the next attempt. */
+  /** The client waits before the next attempt. */
   | 'backoff'
   | 'dialing'
-  /** ConnectRequest is sent. */
+  /** The client has sent its ConnectRequest, and waits for the response. */
   | 'greeting'
-  /** SASL. */
+  /** The SASL exchange is in progress. */
   | 'login'
   | 'up'
   | 'over'
@@ -90,7 +97,10 @@ const EXPIRY_TIMEOUTS = 4 / 3
 const WATCHES_REFUSED: readonly number[] = [ErrorCode.quotaExceeded, ErrorCode.throttledOp]
 const NEVER = Number.POSITIVE_INFINITY
 
-/** Asks the leader for an answer. `isWrite`, because the next connection sends its own probe. */
+/**
+ * A sync that proves contact with the leader. It is marked as a write so that it isn't repeated,
+ * because the next connection sends its own probe.
+ */
 const PROBE: Call = {
   operation: 'sync',
   path: '/',
@@ -127,7 +137,7 @@ export class Session {
   /** When ConnectRequest was sent. */
   #greetedMs = 0
   #session: Credentials | undefined = undefined
-  /** This connection asks for a temporary session on a server without a quorum. */
+  /** True if this connection asks for a temporary session on a server without a quorum. */
   #isTemporarySession = false
   #isReadOnly = false
   #timeoutMs: number
@@ -142,7 +152,7 @@ export class Session {
   #closeByMs = NEVER
   /** When the client stops waiting for a server that continues the session. */
   #expiresAtMs = NEVER
-  /** `doubted` was reported, or there is no session. */
+  /** True if `doubted` was reported, or if there is no session. */
   #isDoubted = true
   #end: { readonly code: ZkErrorCode; readonly reason: string | undefined } | undefined = undefined
 
@@ -165,7 +175,7 @@ export class Session {
     return this.#state
   }
 
-  /** The session has expired or was closed, and no new one follows. */
+  /** True once the session has expired or was closed, and no new one will follow. */
   get isOver(): boolean {
     return this.#phase === 'over'
   }
@@ -175,7 +185,7 @@ export class Session {
     return this.#timeoutMs
   }
 
-  /** Undefined before the first server has answered. */
+  /** The id and password of the session, or undefined before the first server has answered. */
   get credentials(): Credentials | undefined {
     return this.#session
   }
@@ -197,7 +207,7 @@ export class Session {
     this.#dial()
   }
 
-  /** The requested connection is open. */
+  /** Sends the ConnectRequest once the requested connection is open. */
   opened(nowMs: number): void {
     this.#nowMs = nowMs
     this.#greetedMs = nowMs
@@ -209,7 +219,8 @@ export class Session {
       this.#options.readOnly && this.#session !== undefined && this.#attempts.isRefused(isUrgent)
     const { id, password } = (this.#isTemporarySession ? undefined : this.#session) ?? NO_SESSION
     this.#connection.requests.connect({
-      // A server that is behind an event would show again what the event has ended.
+      // Include the zxids of events. A server that is behind an event would show the state from
+      // before it.
       lastZxidSeen: maxOf(this.#lastZxid, this.#lastEventZxid),
       timeOut: this.#options.timeoutMs,
       sessionId: id,
@@ -221,7 +232,8 @@ export class Session {
 
   received(bytes: Uint8Array, nowMs: number): void {
     this.#nowMs = nowMs
-    // The timer may be late, and these answers may end a doubt that callers have seen.
+    // Report a doubt first, because the timer may be late and these answers may end a doubt that
+    // callers have seen.
     this.#emitIfDoubted()
     try {
       this.#connection.received(bytes, nowMs)
@@ -230,7 +242,9 @@ export class Session {
     }
   }
 
-  /** The beginning of the log-in with Kerberos, or the reason why there is no ticket. */
+  /**
+   * Continues a Kerberos login with its first message, or with the reason why there is no ticket.
+   */
   ticketCame(opening: Opening | string, nowMs: number): void {
     this.#nowMs = nowMs
     try {
@@ -248,7 +262,7 @@ export class Session {
     else throw error
   }
 
-  /** The connection has ended, or could not be opened. */
+  /** Handles a connection that has ended or could not be opened. */
   lost(reason: string, nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#phase === 'over') return
@@ -314,7 +328,9 @@ export class Session {
     this.#contact.asked(xid, call.isWrite || call.type === OpCode.sync, this.#nowMs)
   }
 
-  /** Until as many calls of `unguard`, only answers of the leader keep the session certain. */
+  /**
+   * Counts only answers from the leader as contact, until each call has been matched by `unguard`.
+   */
   guard(nowMs: number): void {
     this.#contact.guard(nowMs, this.#timeoutMs)
   }
@@ -336,7 +352,7 @@ export class Session {
 
   /**
    * Moves to another server as soon as all requests in flight are answered. If that takes too long,
-   * the client stays.
+   * the client stays with its current server.
    */
   move(nowMs: number): void {
     this.#nowMs = nowMs
@@ -349,7 +365,8 @@ export class Session {
   close(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#phase === 'over' || this.#closeByMs !== NEVER) return
-    // An attempt to continue a session must not end it before a server has accepted the client.
+    // When taking over another client's session, don't close it before a server has accepted this
+    // client.
     if (this.#session === undefined || this.#session === this.#options.session) {
       this.#finish('closed', 'closing')
       return
@@ -392,7 +409,7 @@ export class Session {
     this.#expiresAtMs = this.#connection.heardMs + this.#timeoutMs * EXPIRY_TIMEOUTS
   }
 
-  /** No server has taken the session in time. */
+  /** Gives up because no server has accepted the session in time. */
   #unreached(): void {
     this.#expiresAtMs = NEVER
     // The servers may return with an older state or with none, and would refuse these zxids.
@@ -438,7 +455,7 @@ export class Session {
       this.#ask(1, OpCode.closeSession)
       this.#push()
       this.#drop('another session is not needed')
-      // That is no refusal, after which the next attempt would ask for another session again.
+      // Don't count this as a refusal, or the next attempt would ask for a temporary session again.
       this.#attempts.accepted()
       return
     }
@@ -483,7 +500,7 @@ export class Session {
     } else if (xid === Xid.ping) {
       this.#connection.pingAnswered()
     } else if (xid === Xid.notification) {
-      // Not in `lastZxid`: other events of the same change may still be missing, and the next
+      // Don't update `lastZxid`: other events of the same change may still be missing, and the next
       // server reports only changes after that zxid.
       this.#lastEventZxid = maxOf(this.#lastEventZxid, zxid)
       const type = reader.int()

@@ -16,9 +16,12 @@ export interface Server {
   readonly latencyMs: number | undefined
 }
 
-/** Identifies a client. Constant for the client's lifetime. */
+/**
+ * What a strategy knows about the client that it chooses for. It never changes during the client's
+ * lifetime.
+ */
 export interface Chooser {
-  /** The number of earlier clients in this process, plus a random start. */
+  /** The number of clients that this process has created before, plus a random offset. */
   readonly turn: number
   /** A random integer, 0 <= seed < 2^31. */
   readonly seed: number
@@ -32,10 +35,11 @@ export type Choose = (servers: readonly Server[], client: Chooser) => readonly S
 
 export interface Strategy {
   readonly choose: Choose
-  /** Asks the servers for their mode and latency before each choice. */
+  /** If true, the client asks the servers for their mode and latency before each choice. */
   readonly isAsking?: boolean | undefined
   /**
-   * The order differs each time, so the client stays with a server until the connection is lost.
+   * If true, the client stays with its server until the connection is lost. Set it if the order
+   * differs each time.
    */
   readonly isStaying?: boolean | undefined
 }
@@ -49,7 +53,7 @@ export type StrategyName =
 
 /**
  * Rendezvous hashing: each client has its own order, and a server that joins or leaves does not
- * change the order of the others. So only the clients that have to move do.
+ * change the order of the others. So as few clients as possible have to move.
  */
 const random: Choose = (servers, { seed }) => {
   const ranked = servers.map(server => ({ server, rank: rankOf(server.name, seed) }))
@@ -57,8 +61,9 @@ const random: Choose = (servers, { seed }) => {
 }
 
 /**
- * The digits of the turn choose the first server, the second among the others, and so on. So the
- * clients of a server that is down take the other servers in turn too.
+ * Treats `turn` as a mixed-radix number, whose digits choose the first server, then the second
+ * among the rest, and so on. So the clients of a failed server are also spread evenly over the
+ * others.
  */
 const roundRobin: Choose = (servers, { turn }) => {
   const left = [...servers]
@@ -77,7 +82,10 @@ const observersFirst: Choose = (servers, client) => {
   return [...ranked.filter(isObserver), ...ranked.filter(server => !isObserver(server))]
 }
 
-/** Servers within this factor of the least latency, plus `EQUAL_MS`, are equally near. */
+/**
+ * Servers count as equally near if their latency is at most this factor times the lowest one, plus
+ * `EQUAL_MS`.
+ */
 const EQUAL_FACTOR = 1.25
 const EQUAL_MS = 1
 

@@ -1,6 +1,6 @@
 /**
- * The walk of a subtree: depth first, with many requests in flight. It keeps only the names on the
- * way to the present znodes, so the tree may have any width and depth.
+ * Walks a subtree depth first, with many requests in flight. It keeps only the names on the way to
+ * the present znodes, so the tree may have any width and depth.
  */
 import { ChildList } from './child-list.ts'
 import { childOf } from './chroot.ts'
@@ -13,7 +13,7 @@ export interface Entered<T> {
 }
 
 export interface Walker<T> {
-  /** Reads a znode. `parent` is undefined for the top. Undefined leaves the znode out. */
+  /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
   enter(path: string, parent: T | undefined): Promise<Entered<T> | undefined>
   /** Called after all descendants have been left. The walk waits for its result. */
   leave?(path: string, state: T, parent: T | undefined): Promise<void> | void
@@ -24,22 +24,25 @@ export interface Walker<T> {
 }
 
 const AT_ONCE = 200
-/** The total length of all paths that are read at the same time. */
+/** The limit for the total length of the paths that are read at the same time. */
 const BATCH_CHARACTERS = 200_000
-/** The target for the names of all open lists. */
+/** The memory budget for the names of all open child lists. */
 const NAMES_BYTES: number = 4 << 20
-/** Longer paths are rebuilt on demand: together, those of a deep chain can fill a member. */
+/**
+ * The longest path that is stored whole. Longer ones are rebuilt on demand, because the paths of a
+ * deep chain could together exhaust a member's memory.
+ */
 const KEPT_PATH_LENGTH = 256
 
-/** A znode that was entered and not left yet. */
+/** A znode that the walk has entered and not yet left. */
 class Place<T> {
   readonly parent: Place<T> | undefined
   readonly state: T
-  /** Undefined after its last child was handed out. */
+  /** The children still to visit, or undefined once the last one has been started. */
   names: Iterator<string, undefined> | undefined
-  /** Children that were handed out and not left yet. */
+  /** The number of children that have been started but not finished. */
   pending = 0
-  /** The path if it begins with a slash, else the name. */
+  /** The whole path if it begins with a slash, and otherwise only the last component. */
   readonly #text: string
 
   constructor({ path, name, parent }: Next<T>, { state, children }: Entered<T>) {
@@ -64,9 +67,9 @@ interface Next<T> {
   readonly parent: Place<T> | undefined
 }
 
-/** Rejects with the first error of the walker. */
+/** Walks the subtree at `top`. Rejects with the first error that the walker throws. */
 export async function walkSubtree<T>(top: string, walker: Walker<T>): Promise<void> {
-  /** Znodes with children that were not handed out yet, the deepest last. */
+  /** The znodes that still have unvisited children, with the deepest last. */
   const open: Place<T>[] = []
   let count = 0
   let batch: readonly Next<T>[] = [{ path: top, name: '', parent: undefined }]
@@ -111,7 +114,7 @@ async function nextBatch<T>(open: Place<T>[], walker: Walker<T>): Promise<readon
   return batch
 }
 
-/** False if another client has deleted the znode. */
+/** Reads the next part of a child list. Returns false if another client has deleted the znode. */
 async function readMore<T>(
   list: ChildList,
   path: string,
@@ -120,7 +123,7 @@ async function readMore<T>(
   let freeBytes = NAMES_BYTES + list.heldBytes
   for (const { names } of open) if (names instanceof ChildList) freeBytes -= names.heldBytes
   try {
-    // The other half remains for the lists below this one.
+    // Leave half of the budget for the lists of deeper znodes.
     await list.readMore(path, freeBytes / 2)
     return true
   } catch (error) {
@@ -129,7 +132,7 @@ async function readMore<T>(
   }
 }
 
-/** Leaves the znode if all its children were left, and then its ancestors in the same way. */
+/** Leaves the znode if all its children are finished, and then does the same for its ancestors. */
 async function leaveFinished<T>(first: Place<T>, walker: Walker<T>): Promise<void> {
   let place: Place<T> | undefined = first
   for (; place?.pending === 0 && place.names === undefined; place = place.parent) {

@@ -34,7 +34,10 @@ export class Watch implements AsyncIterable<WatchEvent> {
     else waiting.resolve({ done: false, value: event })
   }
 
-  /** Ends the events. An `error` is thrown to the loop when it waits for the next event. */
+  /**
+   * Stops delivering events. If you pass an `error`, the loop throws it when it waits for the next
+   * event.
+   */
   end(error?: unknown): void {
     if (this.#end !== undefined) return
     this.#end = { error }

@@ -19,8 +19,9 @@ export type WatchEventType =
   | 'dataChanged'
   | 'childrenChanged'
   /**
-   * The watch was restored. Persistent and recursive watches did not receive the changes in
-   * between, so read again all data that must be current. One-shot watches miss nothing.
+   * The watch was restored on a new connection. Persistent and recursive watches did not receive
+   * the changes in between, so read again all data that must be current. One-shot watches miss
+   * nothing.
    */
   | 'reconnected'
 
@@ -31,7 +32,10 @@ export interface WatchEvent {
   readonly zxid: bigint | undefined
 }
 
-/** Called in the order in which the server sent events and answers. */
+/**
+ * A function that receives watch events. Events and answers are delivered in the order in which the
+ * server sent them.
+ */
 export type Watcher = (event: WatchEvent) => void
 
 export type { WatchKind }
@@ -43,7 +47,7 @@ function meets(kind: OnceKind, type: WatchEventType): boolean {
   return type === 'deleted' || (kind === 'child') === (type === 'childrenChanged')
 }
 
-/** A request with this many characters is far below the servers' limit. */
+/** The size limit for a request that restores watches. It is far below the servers' limit. */
 const REQUEST_CHARACTERS = 128 * 1024
 
 const TYPES: Readonly<Record<number, WatchEventType>> = {
@@ -53,7 +57,10 @@ const TYPES: Readonly<Record<number, WatchEventType>> = {
   [EventType.nodeChildrenChanged]: 'childrenChanged',
 }
 
-/** Each watcher receives paths relative to the chroot with which it was added. */
+/**
+ * The watchers of one path, each with the chroot of the client that added it. Event paths are
+ * relative to that chroot.
+ */
 type Watchers = Map<Watcher, Chroot>
 type Table = Map<string, Watchers>
 
@@ -63,7 +70,10 @@ interface Expectation {
   readonly early: { readonly type: WatchEventType; readonly zxid: bigint | undefined }[]
 }
 
-/** Uses full paths on the server, except in events. */
+/**
+ * All watches of a session. Paths are full paths on the server, except in the events that watchers
+ * receive.
+ */
 export class Watches {
   readonly server: ServerWatches = new ServerWatches()
   readonly #tables: Readonly<Record<WatchKind, Table>> = {
@@ -76,13 +86,16 @@ export class Watches {
   readonly #expected = new Map<string, Expectation>()
   /** Paths whose watches on the server may become unneeded with the next answer or event. */
   readonly #untidy = new Map<string, () => void>()
-  /** The path of a `childrenChanged` that watchers have got, and that newer servers send next. */
+  /**
+   * The path of a `childrenChanged` event that the client has inferred and delivered. Newer servers
+   * send the same event next, and it must not be delivered twice.
+   */
   #inferred: string | undefined = undefined
 
   /**
-   * A read that sets a one-shot watch begins. Returns a function to call at its end. Apache's
-   * servers execute reads and writes of different sessions at the same time, so the event may come
-   * before the answer to the read that has set the watch.
+   * Registers a read that will set a one-shot watch, and returns a function to call when the read
+   * ends. Apache's servers execute reads and writes of different sessions at the same time, so the
+   * event may come before the answer to the read that has set the watch.
    */
   expect(path: string): () => void {
     const expectation = this.#expected.get(path) ?? { reads: 0, early: [] }
@@ -96,8 +109,8 @@ export class Watches {
   }
 
   /**
-   * Adds the watch that a read has set. `stat` is what the read has returned; undefined: there is
-   * no znode. If the next change was reported already, calls the watcher at once.
+   * Adds the watch that a read has set. `stat` is the result of the read, or undefined if the znode
+   * doesn't exist. If the next change was reported already, calls the watcher at once.
    */
   addOnce(
     kind: OnceKind,
@@ -134,7 +147,10 @@ export class Watches {
     return true
   }
 
-  /** The watches that the server need not keep. Calls `again` when there may be more of them. */
+  /**
+   * Returns the watches that can be removed from the server. Calls `again` when there may be more
+   * of them.
+   */
   unneeded(path: string, again: () => void): readonly WatchType[] {
     const used = new Set([...ONCE, ...PERSISTENT_KINDS].filter(kind => this.has(kind, path)))
     const isRead = this.#expected.has(path)
@@ -186,14 +202,19 @@ export class Watches {
     this.#tidyAgain(path)
   }
 
-  /** The watches are restored on a new connection. */
+  /**
+   * Tells persistent and recursive watchers that their watches were restored on a new connection.
+   */
   restored(): void {
     for (const kind of PERSISTENT_KINDS) {
       for (const path of this.#tables[kind].keys()) this.interrupted(kind, path)
     }
   }
 
-  /** The server had no such watch for a while. */
+  /**
+   * Tells watchers that they may have missed events, because the server lacked their watch for a
+   * while.
+   */
   interrupted(kind: LastingKind, path: string): void {
     for (const [watcher, chroot] of this.#tables[kind].get(path) ?? []) {
       deliverEvent(watcher, { type: 'reconnected', path: chroot.strip(path), zxid: undefined })

@@ -1,4 +1,4 @@
-/** Watches that last until they are closed, those of loops, and the removal of watches. */
+/** Adds and removes persistent watches, and the one-shot watches that `for await` loops use. */
 import { AddWatchMode, WatcherType } from '../lib/wire/opcodes.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
 import { ask, askFor, type Signal } from './ask.ts'
@@ -74,8 +74,9 @@ export class Watching {
   }
 
   /**
-   * Before 3.9 a persistent watch replaces the recursive one, from which the client can infer the
-   * events of both. So it is added again, but the events between the two requests are lost.
+   * Adds a recursive watch again after a persistent one. Before 3.9, the persistent watch replaces
+   * the recursive one on the server. The client can infer both kinds of events from the recursive
+   * watch, so that one must stay, but the events between the two requests are lost.
    */
   async #keepRecursive(path: string): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: WatcherType.persistentRecursive }
@@ -122,7 +123,7 @@ export class Watching {
     })
   }
 
-  /** For the events of one-shot watches at a path. */
+  /** Returns a Watch that collects the events of one-shot watches at a path. */
   once(path: string): Watch {
     const full = this.#chroot.full('follow', path)
     const watch = this.#watch(async () => {
@@ -132,7 +133,7 @@ export class Watching {
     return watch
   }
 
-  /** The new watch ends with the session. */
+  /** Creates a Watch that ends with the session. */
   #watch(onClose: () => Promise<void>): Watch {
     const { openWatches } = this.#driver
     const watch = new Watch(async () => {
@@ -145,8 +146,8 @@ export class Watching {
 }
 
 /**
- * Removes the watches at a full path from the server that no watcher needs. Never rejects: without
- * a watcher, further events are dropped.
+ * Removes the server's watches at a full path if no watcher needs them. Never rejects: without a
+ * watcher, further events are dropped.
  */
 export async function tidy(driver: Driver, path: string): Promise<void> {
   // The next connection restores only what is needed.

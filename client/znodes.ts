@@ -7,46 +7,56 @@ import type { Writer } from '../lib/wire/writer.ts'
 import { FLAG, LATER, type Rules } from './arguments.ts'
 import { type Asked, ZkError } from './errors.ts'
 
-/** Text is stored as UTF-8. A byte array must not change before the answer has arrived. */
+/**
+ * The data to write to a znode. A string is stored as UTF-8. Don't modify a byte array until the
+ * request has been answered.
+ */
 export type Data = string | Uint8Array | null
 
-/** The permissions of an identity. `perms` is a sum of `Perms`. */
+/**
+ * One entry of an ACL, which grants permissions to an identity. `perms` is a sum of `Perms` values.
+ */
 export interface AclEntry {
   readonly perms: number
   readonly scheme: string
   readonly id: string
 }
 
-/** All clients have all permissions. */
+/** An ACL that grants all permissions to all clients. */
 export const OPEN: readonly AclEntry[] = [{ perms: 31, scheme: 'world', id: 'anyone' }]
-/** The creator's identities have all permissions, others have none. */
+/**
+ * An ACL that grants all permissions to the identities of the creating client, and none to others.
+ */
 export const CREATOR_ONLY: readonly AclEntry[] = [{ perms: 31, scheme: 'auth', id: '' }]
 
 export interface CreateOptions {
   /**
-   * `ephemeral` znodes are deleted with the session, a `container` some time after its last child.
-   * `persistent` is the default.
+   * The kind of znode. An `ephemeral` znode is deleted when the session ends, and a `container`
+   * some time after its last child was deleted. Default: `persistent`.
    */
   readonly mode?: 'persistent' | 'ephemeral' | 'container' | undefined
-  /** The server appends a number of ten digits that only increases. */
+  /** Makes the server append an increasing ten-digit number to the name. */
   readonly sequential?: boolean | undefined
-  /** A persistent znode without children is deleted when it was not written for this long. */
+  /**
+   * The time to live of a persistent znode. The server deletes the znode if it has no children and
+   * hasn't been written for this long.
+   */
   readonly ttlMs?: number | undefined
-  /** Default: `OPEN`. */
+  /** The ACL of the new znode. Default: `OPEN`. */
   readonly acl?: readonly AclEntry[] | undefined
 }
 
 export const CREATE_RULES: Rules = { mode: LATER, sequential: FLAG, ttlMs: LATER, acl: LATER }
 
 export interface Created {
-  /** The full name, including the digits of a sequential znode. */
+  /** The path of the new znode, including the digits of a sequential znode. */
   readonly path: string
   readonly stat: Stat
 }
 
 /** The content of a znode. */
 export class ZnodeData {
-  /** Servers distinguish null from empty data. */
+  /** The raw data. Null and empty data are different values on the server. */
   readonly data: Uint8Array | null
   readonly stat: Stat
 
@@ -60,7 +70,10 @@ export class ZnodeData {
     return this.data === null ? '' : decodeUtf8(this.data, 0, this.data.length)
   }
 
-  /** The data parsed as JSON; undefined if it is empty. Throws SyntaxError if it is no JSON. */
+  /**
+   * Returns the data parsed as JSON, or undefined if the data is empty. Throws SyntaxError if it
+   * isn't valid JSON.
+   */
   json(): unknown {
     // Editors on Windows begin a file with a byte order mark.
     const text = this.text.replace(/^\uFEFF/, '')
@@ -68,7 +81,7 @@ export class ZnodeData {
   }
 }
 
-/** Throws ZkError for values that JSON cannot express. */
+/** Serializes a value. Throws ZkError if JSON cannot express it. */
 export function jsonOf(value: unknown, asked: Asked): string {
   let text: string | undefined
   try {
@@ -80,7 +93,7 @@ export function jsonOf(value: unknown, asked: Asked): string {
   return text
 }
 
-/** `json` with an error that names the request. */
+/** Like `ZnodeData.json`, but throws an error that names the request. */
 export function parsed(content: ZnodeData, asked: Asked): unknown {
   try {
     return content.json()
@@ -90,7 +103,7 @@ export function parsed(content: ZnodeData, asked: Asked): unknown {
   }
 }
 
-/** Throws ZkError for values that are neither text nor bytes. */
+/** Encodes data for a request. Throws ZkError if it is neither text nor bytes. */
 export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
   if (typeof data === 'string') return plainUtf8Bytes(data)
   // Not `instanceof`, because test runners have their own Uint8Array.
@@ -100,14 +113,20 @@ export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
   })
 }
 
-/** Throws ZkError for values that are no list. Permissions such as 'rw' would be sent as none. */
+/**
+ * Checks an ACL, and throws ZkError if it is malformed. Otherwise permissions such as 'rw' would be
+ * sent as 0.
+ */
 export function aclOf(acl: readonly AclEntry[], asked: Asked): readonly AclEntry[] {
   const isEntry = (entry: AclEntry | undefined): boolean => Number.isInteger(Number(entry?.perms))
   if (Array.isArray(acl) && acl.every(isEntry)) return acl
   throw badOptions('acl is no list of { perms, scheme, id } with a sum of Perms', asked)
 }
 
-/** -1 matches any version. Throws ZkError for values that would be sent as another version. */
+/**
+ * Returns the version to send, where -1 matches any version. Throws ZkError for a value that isn't
+ * a 32-bit integer.
+ */
 export function versionOf(version: number | undefined, asked: Asked): number {
   const given: unknown = version ?? -1
   const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : given
@@ -115,10 +134,10 @@ export function versionOf(version: number | undefined, asked: Asked): number {
   throw badOptions(`version is ${String(given)}; expected a whole number of 32 bits`, asked)
 }
 
-/** A request that gets its path later. */
+/** A request whose path is supplied only when it is written. */
 export interface PathRequest {
   readonly type: number
-  /** `path` is the full path on the server. */
+  /** Writes the request. `path` is the full path on the server. */
   readonly write: (writer: Writer, path: string) => void
 }
 

@@ -1,4 +1,6 @@
-/** Collects the evidence that a new timeline may begin, and claims it (archive.md "Ownership"). */
+/**
+ * Decides whether a new timeline may begin, and claims the archive for it (archive.md "Ownership").
+ */
 import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
 import { lineOf, RESTORED_EPOCH_MIN } from '../descent.ts'
 import { unlessDamage } from '../errors.ts'
@@ -36,16 +38,18 @@ export interface Candidate extends Identity {
   readonly tree: ReceivedTree
   /** The timeline whose end the leader has contradicted. */
   readonly contradicts: string | undefined
-  /** The archive had no timeline of this ensemble when the archiver asked for the tree. */
+  /** True if the archive had no timeline of this ensemble when the archiver asked for the tree. */
   readonly foundNone: boolean
-  /** What this archiver wrote before, for an ensemble at the same addresses. */
+  /** The timeline that this archiver wrote before, for an ensemble at the same addresses. */
   readonly former: TimelineWriter | undefined
 }
 
 export interface NotAdmitted {
-  /** Undefined: another archiver has begun at the same moment. */
+  /**
+   * Why the ensemble was refused. Undefined if another archiver merely began at the same moment.
+   */
   readonly refusal: string | undefined
-  /** Only another ensemble or another owner record can change it. */
+  /** True if the answer can change only with another ensemble or another owner record. */
   readonly isPermanent: boolean
 }
 
@@ -64,12 +68,21 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
-/** With a longer interval, the clocks tell the rest of the silence. */
+/**
+ * The longest time for which another archiver is watched. If its interval is longer, timestamps
+ * must show the rest of its silence.
+ */
 const WATCHED_MAX_MS = 20_000
-/** A larger copy counts as data without being loaded beside the leader's tree. */
+/**
+ * A copy with more znodes is assumed to hold data, which avoids loading it in addition to the
+ * leader's tree.
+ */
 const EMPTY_ZNODES_MAX = 10_000
 
-/** Writes nothing. Rejects with ArchiveError if the store fails. */
+/**
+ * Decides whether the candidate may begin a timeline, without writing anything. Rejects with
+ * ArchiveError if the store fails.
+ */
 export async function admit(
   options: Options,
   candidate: Candidate,
@@ -88,7 +101,10 @@ export async function admit(
   return { catalog, placement: placeInstead(catalog, entry.head, own) }
 }
 
-/** Apache's ensembles have no identity, so their tree must confirm it. */
+/**
+ * Finds the last timeline that the candidate's ensemble wrote. Apache's ensembles have no identity,
+ * so their tree must confirm the match.
+ */
 async function lastWrittenBy(
   store: Store,
   { timelines }: Catalog,
@@ -158,7 +174,10 @@ async function evidenceOf(
   }
 }
 
-/** An archiver with a leader writes at least at every second interval. */
+/**
+ * Whether the archivers of these timelines have stopped writing. An archiver with a leader writes
+ * at least every second interval.
+ */
 async function areSilent(
   { store, intervalMs }: Options,
   before: Catalog,
@@ -186,7 +205,10 @@ async function holdsWitness(
   return false
 }
 
-/** Reads the segment with the transaction, or else the first readable copy after it. */
+/**
+ * Whether the window contains the witness. Reads the segment with its transaction, or else the
+ * first readable copy after it.
+ */
 async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
   const at = witness.zxid
   let isFound = false
@@ -208,8 +230,9 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
 }
 
 /**
- * For a candidate without a witness in the line. One that was restored from a tree without
- * persistent znodes has none, but it has the deletions that emptied that tree.
+ * Whether the line holds data that a candidate without a witness lacks. A candidate that was
+ * restored from a tree without persistent znodes has no witness, but it still shows the deletions
+ * that emptied that tree.
  */
 async function lacksData(
   store: Store,
@@ -233,8 +256,9 @@ async function lacksData(
 }
 
 /**
- * Writes the owner record. Returns false if another one has appeared since `catalog`. Of two
- * archivers at least one sees the other. That needs no conditional write, which some stores ignore.
+ * Writes the owner record. Returns false if another one has appeared since `catalog`. If two
+ * archivers claim at once, at least one sees the other's record. So no conditional write is needed,
+ * which some stores would ignore.
  */
 export async function claim(
   store: Store,

@@ -31,11 +31,17 @@ import {
 } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
 
-/** A chain of one day can have 17,000 small segments, and a request takes tens of milliseconds. */
+/**
+ * How many segments are fetched in advance. A day's chain can have 17,000 small segments, and each
+ * request takes tens of milliseconds.
+ */
 const FETCHED_AHEAD = 16
 const FETCHED_AHEAD_BYTES: number = 16 << 20
 
-/** Errors wait for their turn: a damaged segment beyond the target does not matter. */
+/**
+ * Yields the segments in order, and prefetches the next ones. An error is thrown only when its
+ * segment is reached, because damage beyond the target doesn't matter.
+ */
 async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerator<ReadSegment> {
   const later = <T>(work: Promise<T>): Promise<T> => {
     work.catch(() => undefined)
@@ -61,7 +67,7 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
   }
 }
 
-/** Shows each transaction that follows `after` once, until `take` returns false. */
+/** Passes each transaction after `after` to `take` exactly once, until `take` returns false. */
 export async function walk(
   store: Store,
   after: Zxid,
@@ -109,14 +115,14 @@ export async function replayChain(
 }
 
 /**
- * Restores the chain of a copy to its end: to the next copy, whose tree it must equal, or else to
- * the end of the window. Rejects with ArchiveError.
+ * Verifies a chain by restoring it up to the next copy, whose tree it must match, or else to the
+ * end of the window. Rejects with ArchiveError.
  */
 export async function verifyChain(store: Store, window: Window, copy: Copy): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
   const target: Target = next === undefined ? NEWEST : { kind: 'zxid', zxid: next.zxid }
   const { database } = await replayChain(store, chainFrom(window, copy), target)
-  // A damaged manifest is the fault of its own chain.
+  // Ignore a damaged manifest of the next copy, which counts against that copy's own chain.
   const manifest = next && (await readManifest(store, next).catch(unlessDamage))
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
@@ -124,10 +130,13 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   throw damaged(placeOf(store, keyOf(next)), what)
 }
 
-/** Between the clocks of two leaders. */
+/** How far the time may go back between transactions, because the clocks of two leaders differ. */
 const STEP_BACK_TOLERATED_MS = 5000
 
-/** A transaction with a time in the future would end each replay, long before the wanted moment. */
+/**
+ * Detects a transaction with a time in the future, which would stop every replay long before the
+ * requested moment.
+ */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
   const fromMs = timeMs || copy.timeMs
@@ -184,7 +193,8 @@ export class ArchiveHistory implements History {
       } catch (error) {
         if (!isDamage(error)) throw error
         first ??= error
-        // An older chain avoids a damaged copy, but has the same segments.
+        // Falling back to an older chain helps only if the copy is damaged, because it uses the
+        // same segments.
         const { object } = error
         if (![chain.copy, dataOf(chain.copy)].some(each => object?.endsWith(keyOf(each)))) break
       }
@@ -206,7 +216,10 @@ export class ArchiveHistory implements History {
     }
   }
 
-  /** The windows of one history overlap if two archivers have each begun a timeline. */
+  /**
+   * Reads each transaction only once. The windows of one history overlap if two archivers have each
+   * begun a timeline.
+   */
   async #readOnce(windows: readonly Window[], reader: Reader, sinceMs: number): Promise<void> {
     let reached: Zxid | undefined
     for (const window of windows.filter(({ untilMs }) => untilMs >= sinceMs)) {

@@ -1,4 +1,4 @@
-/** The archiver: a recorder, its maintenance, and one status for both. */
+/** The archiver, which runs the recorder and the maintenance, and reports their combined status. */
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { timeText } from '../target.ts'
@@ -9,9 +9,14 @@ import { type Instant, Recorder, type RecorderOptions } from './recorder.ts'
 
 export type ArchiverOptions = RecorderOptions & MaintenanceOptions
 
-/** The last segment may take this long at shutdown. Kubernetes waits 30 s for a pod. */
+/**
+ * How long the last segment may take to upload at shutdown. Kubernetes waits 30 s for a pod to
+ * stop.
+ */
 const LAST_WRITES_MS = 20_000
-/** An election or a slow request takes less. */
+/**
+ * How long a problem may last before it is reported. An election or a slow request takes less time.
+ */
 const TOLERATED_MS = 10_000
 
 export class Archiver {
@@ -31,7 +36,7 @@ export class Archiver {
 
   /**
    * Works until `stop`. Returns whether the store has all transactions that have arrived. Rejects
-   * after a fault of the program itself.
+   * only after an internal error.
    */
   async run(stop: AbortSignal): Promise<boolean> {
     const signal = AbortSignal.any([stop, this.#outbox.fault])
@@ -85,7 +90,10 @@ export class Archiver {
     }
   }
 
-  /** Without copies that have expired: this archiver, or a second one, may delete them at once. */
+  /**
+   * The earliest time that can be restored. Expired copies don't count, because an archiver may
+   * delete them at any moment.
+   */
   #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
     const sinceMs = Date.now() - this.#options.retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
@@ -113,7 +121,8 @@ export class Archiver {
     if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
     if (failure !== undefined) return failure
     if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
-    // An alert that lasted for a whole window would hide the next fault, so one more copy ends it.
+    // Report lost backups only until the next full copy. An alert that lasted for the whole
+    // retention would hide the next fault.
     const damage = findings?.olderDamage ?? (findings?.soundMs.length === 1 ? loss : undefined)
     if (damage !== undefined) {
       const message = `${damage}; the newest full copy and what follows it are sound`

@@ -1,4 +1,7 @@
-/** The cheap test of "restorable now", for the archiver and for `zk backups` (archive.md "Health"). */
+/**
+ * A cheap check that the newest state can be restored, used by the archiver and `zk backups`
+ * (archive.md "Health").
+ */
 import { type Catalog, type Chain, chainFrom, type Timeline, type Window } from '../catalog.ts'
 import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
 import { dataOf, keyOf, type Named } from '../names.ts'
@@ -7,14 +10,14 @@ import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './obje
 
 /** A check reads at most this many new segments. The default interval gives 12 in a minute. */
 const SEGMENTS_READ_MAX = 64
-/** A larger snapshot is read only if the store has changed it. */
+/** Larger snapshots are read only if their size or time in the store has changed. */
 const SNAPSHOT_READ_MAX_BYTES: number = 16 << 20
 
 export function objectsOf({ copy, segments }: Chain): readonly Named[] {
   return [copy, dataOf(copy), ...segments]
 }
 
-/** What the listing alone says against an object. */
+/** Returns the fault of an object that the listing alone reveals, if any. */
 export function listedFault({ listed, location }: Catalog, named: Named): ArchiveError | undefined {
   const key = keyOf(named)
   const found = listed.get(key)
@@ -26,7 +29,7 @@ export function listedFault({ listed, location }: Catalog, named: Named): Archiv
 
 export class ChainCheck {
   readonly #store: Store
-  /** Size and time of each object at the last test that has passed. */
+  /** The size and time of each object at the last successful check. */
   #passed: ReadonlyMap<string, string> = new Map()
 
   constructor(store: Store) {

@@ -11,7 +11,7 @@ import type { State } from '../history.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { timeText } from '../target.ts'
 
-/** The state as the original had it, and what was changed for the new ensemble. */
+/** A summary of a restore: the original state, and what was changed for the new ensemble. */
 export interface Restored {
   readonly zxid: string
   readonly time: string | undefined
@@ -28,7 +28,10 @@ interface Options {
 }
 
 const DATA = 'version-2'
-/** The files hold all data and the hashes of passwords. In a pod, the group owns the volume. */
+/**
+ * The files contain all data and password hashes, so other users get no access. The group does,
+ * because it owns the volume in a pod.
+ */
 const FILE_MODE = 0o660
 const FOLDER_MODE = 0o770
 
@@ -40,12 +43,18 @@ export async function hasData(dataDir: string): Promise<boolean> {
   return names.length > 0
 }
 
-/** A member would not find data that is restored into such a folder, and would start empty. */
+/**
+ * Whether a folder is inside a data directory. A member wouldn't find data that was restored there,
+ * and would start empty.
+ */
 export function isInsideDataDir(folder: string): boolean {
   return basename(resolve(folder)) === DATA
 }
 
-/** The restore from which the data descends. Its record outlasts a `version-2` that is moved away. */
+/**
+ * Returns the restore that the directory's current data came from, if any. The record alone is no
+ * proof, because it remains when `version-2` is moved away.
+ */
 export async function earlierRestore(dataDir: string): Promise<Restored | undefined> {
   const restored = await readFile(join(dataDir, RESTORED_FROM_FILE), 'utf8')
     .then(text => JSON.parse(text) as Restored | null)
@@ -56,8 +65,9 @@ export async function earlierRestore(dataDir: string): Promise<Restored | undefi
 }
 
 /**
- * The directory must hold no data. `version-2` appears whole or not at all. The state gets a zxid
- * in an unused epoch, because members refuse clients that have seen a later one.
+ * Writes the state into a directory, which must hold no data yet. `version-2` is created
+ * atomically. The state gets a zxid in an unused epoch, because members refuse clients that have
+ * seen a later one.
  */
 export async function writeDataDirectory(
   dataDir: string,
@@ -66,7 +76,8 @@ export async function writeDataDirectory(
 ): Promise<Restored> {
   const { tree, lastZxid } = database
   const epoch = unseenEpoch(epochOf(lastZxid), Date.now())
-  // A client that kept its session would not notice that its locks and caches are outdated.
+  // Close all sessions. A client that kept its session wouldn't notice that its locks and caches
+  // are outdated.
   const owners = new Set([...database.sessions.keys(), ...tree.ephemerals.owners()].map(sessionId))
   const closed = keepsSessions ? [] : [...owners]
   const restored = {
@@ -83,7 +94,8 @@ export async function writeDataDirectory(
   for (const clientId of closed)
     database.apply({ clientId, cxid: 0, zxid, timeMs, body, digest: null })
   database.lastZxid = zxid
-  // Apache serves the stored server lines, and Curator would follow them to the original ensemble.
+  // Clear the configuration. Apache serves the stored server lines, and Curator would follow them
+  // to the original ensemble.
   tree.setConfig(new Uint8Array(0), 0n, 0)
 
   const unfinished = join(dataDir, `${DATA}.unfinished`)
@@ -101,7 +113,7 @@ export async function writeDataDirectory(
     if (myid !== undefined) await writeFile(join(dataDir, 'myid'), `${myid}\n`, how)
     await rename(unfinished, join(dataDir, DATA))
   } catch (error) {
-    // The error of a write names no file.
+    // Add the directory to the error, because write errors don't name a file.
     throw error instanceof Error ? Object.assign(error, { path: dataDir }) : error
   } finally {
     await rm(unfinished, { recursive: true, force: true })

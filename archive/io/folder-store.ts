@@ -9,7 +9,7 @@ import { ArchiveError, damaged } from '../errors.ts'
 import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
-/** No archiver still writes a file that has not changed for this long. */
+/** A temporary file that hasn't changed for this long is no longer being written. */
 const ABANDONED_MS = 3_600_000
 const STATS_AT_ONCE = 64
 const LISTINGS_MAX = 2
@@ -26,7 +26,8 @@ export class FolderStore implements Store {
       for (let attempt = 1; ; attempt++) {
         const found = await this.#listOnce(prefix, after)
         const objects = found.filter(each => each !== undefined)
-        // A mark that has vanished was replaced by one that this listing may lack.
+        // List again if a file has vanished. It may be a mark whose replacement this listing
+        // missed.
         if (objects.length === found.length || attempt === LISTINGS_MAX) return objects
       }
     })
@@ -50,7 +51,7 @@ export class FolderStore implements Store {
     return objects
   }
 
-  /** Undefined: the file was deleted meanwhile. */
+  /** Returns the size and time of a file, or undefined if it was deleted meanwhile. */
   async #describe(key: string): Promise<Listed | undefined> {
     const found = await stat(this.#path(key)).catch(unlessMissing)
     return found && { key, bytes: found.size, writtenMs: Math.floor(found.mtimeMs), isCold: false }
@@ -89,7 +90,8 @@ export class FolderStore implements Store {
   async remove(key: string): Promise<void> {
     const path = this.#path(key)
     await this.#call(key, () => rm(path, { force: true }))
-    // The header of a timeline is the last file in its folder. Folders that still hold files stay.
+    // Remove a timeline's empty folders together with its header, which is the last file to be
+    // deleted.
     if (!key.endsWith('/timeline.json')) return
     for (const name of ['copies', 'segments', 'marks', '']) {
       await rmdir(join(dirname(path), name)).catch(() => undefined)
@@ -117,7 +119,10 @@ export class FolderStore implements Store {
   }
 }
 
-/** An archiver that was killed may have left most of a full copy. */
+/**
+ * Deletes old temporary files. An archiver that was killed may have left most of a full copy
+ * behind.
+ */
 async function removeAbandoned(folder: string): Promise<void> {
   for (const name of (await readdir(folder)).filter(each => UNFINISHED.test(each))) {
     const found = await stat(join(folder, name)).catch(unlessMissing)

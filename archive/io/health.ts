@@ -1,4 +1,4 @@
-/** What the store can restore now of the timeline that is being written (archive.md "Health"). */
+/** Checks that the timeline being written can be restored from the store (archive.md "Health"). */
 import type { Log } from '../../lib/base/ports.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import {
@@ -22,11 +22,16 @@ export interface Findings {
   readonly newest: Copy
   /** When the newest chain was last restored. */
   readonly verifiedMs: number
-  /** What is wrong with the chain before the newest one. It stays until the next copy. */
+  /**
+   * What is wrong with the chain before the newest one. It is reported until the next full copy.
+   */
   readonly olderDamage: string | undefined
 }
 
-/** Objects can decay without a change in the listing, so a chain is restored again. */
+/**
+ * How long a verification stays valid. Objects can become corrupt without any change in the
+ * listing.
+ */
 const VERIFIED_FOR_MS = 86_400_000
 
 export class Health {
@@ -51,14 +56,17 @@ export class Health {
     this.#check = new ChainCheck(store)
   }
 
-  /** Undefined: the newest chain is damaged, or not verified yet. */
+  /**
+   * The result of the last verification, or undefined if the newest chain is damaged or not yet
+   * verified.
+   */
   get findings(): Findings | undefined {
     return this.#findings
   }
 
   /**
-   * Lists only the owner records and the newest chain. Returns false if the whole archive should be
-   * examined. The store had confirmed all up to `confirmed`.
+   * A quick check that lists only the owner records and the newest chain. Returns false if the
+   * whole archive should be examined. `confirmed` is the last zxid that the store has acknowledged.
    */
   async isUnchanged(confirmed: Zxid): Promise<boolean> {
     const store = this.#store
@@ -114,7 +122,8 @@ export class Health {
     // A second archiver may have added copies since the last verification.
     const count = older.findIndex(each => keyOf(each) === this.#verified) + 1
     for (const copy of older.slice(0, Math.max(1, count))) {
-      // A lifecycle rule may move each chain to cold storage. No further copy would end that.
+      // Skip chains that a lifecycle rule has moved to cold storage. Another full copy wouldn't fix
+      // that.
       if (isCold(catalog, window, copy)) continue
       await verifyChain(this.#store, window, copy).catch((error: unknown) => {
         if (!isDamage(error)) throw error

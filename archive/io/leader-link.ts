@@ -10,25 +10,28 @@ import { newDatabase } from '../replay.ts'
 
 /** How to reach an ensemble. */
 export interface EnsembleAccess {
-  /** The quorum ports of the members, as far as they are known now. */
+  /** Returns the currently known quorum addresses of the members. */
   readonly addresses: () => readonly HostPort[]
   readonly security: LinkSecurity
-  /** A leader sends a ping every half tick: `syncLimit` ticks of silence end a link. */
+  /**
+   * How long the leader may be silent before the link is closed: `syncLimit` ticks. A leader pings
+   * every half tick.
+   */
   readonly silentMs: number
 }
 
 export interface LinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
   upToDate(link: Link, tree: ReceivedTree | undefined): void
-  /** All that has arrived from a leader with a quorum was reported. */
+  /** Called after everything received so far from a leader with a quorum has been delivered. */
   heard(link: Link): void
 }
 
 /** How a link presents itself to the leader. */
 export interface Learner {
-  /** Differs from that of all links that are open at the same time. */
+  /** A server id that no other open link uses. */
   readonly serverId: bigint
-  /** Undefined: it asks for the whole tree. */
+  /** Where to continue. If it is undefined, the link asks for the whole tree. */
   readonly tip: Tip | undefined
 }
 
@@ -36,7 +39,7 @@ export function newServerId(): bigint {
   return BigInt(-randomInt(2, 2 ** 31))
 }
 
-/** Larger than any realistic jute.maxbuffer. */
+/** The size limit of a field, which is larger than any realistic jute.maxbuffer. */
 const FIELD_MAX_BYTES: number = 256 << 20
 
 /** A connection to one quorum port. Only the member that leads accepts it and answers. */
@@ -45,7 +48,7 @@ export class Link {
   readonly follower: Follower
   /** Resolves with the reason when the connection has ended. */
   readonly ended: Promise<Error>
-  /** Ends it. No event follows. */
+  /** Closes the link. No events follow. */
   readonly close: (cause: Error) => void
 
   constructor(
@@ -65,7 +68,7 @@ export class Link {
     this.follower = follower
     const take = (chunk: Buffer): void => {
       if (follower.epoch < 0) onAnswer(this)
-      // `slice` of a Buffer does not copy, but the parsers rely on that.
+      // Use a plain Uint8Array, because the parsers expect `slice` to copy and a Buffer's doesn't.
       const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
       for (const arrival of receiver.push(bytes)) {
         if (socket.destroyed) return
@@ -98,9 +101,15 @@ export class Link {
   }
 }
 
-/** Soon after an election: Apache's leader remembers only its last 500 transactions. */
+/**
+ * The pause between attempts. The archiver must reconnect soon after an election, because Apache's
+ * leader keeps only its last 500 transactions in memory.
+ */
 const REDIAL_MS = 200
-/** After this many rounds only each tenth counts: a leader that refuses logs every attempt. */
+/**
+ * After this many rounds, the archiver dials ten times less often, because a leader that refuses it
+ * logs every attempt.
+ */
 const QUICK_ROUNDS = 50
 
 /**
@@ -147,7 +156,7 @@ export function findLeader(
   })
 }
 
-/** The whole tree, over a second link to the same leader. */
+/** Fetches the whole tree over a second link to the same leader. */
 export async function treeOf(
   { address, follower }: Link,
   ensemble: EnsembleAccess,

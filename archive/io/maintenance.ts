@@ -1,4 +1,4 @@
-/** The archiver's work beside recording: full copies, checks of the store, and retention. */
+/** The archiver's background work: full copies, checks of the store, and retention. */
 import { Cron } from 'croner'
 import { Backoff } from '../../lib/base/backoff.ts'
 import { messageOf } from '../../lib/base/error-message.ts'
@@ -19,10 +19,10 @@ import { readCatalog } from './read-catalog.ts'
 import type { Recorder } from './recorder.ts'
 import type { TimelineWriter } from './timeline-writer.ts'
 
-/** The time of the first full copy after a given one. */
+/** Returns when the next full copy is due after a given time. */
 export type Schedule = (afterMs: number) => number
 
-/** Five fields of cron, in UTC. Throws an Error with the reason. */
+/** Parses a cron expression with five fields, in UTC. Throws an Error that says what is wrong. */
 export function parseSchedule(text: string): Schedule {
   if (!/^\S+( +\S+){4}$|^@[a-z]+$/.test(text.trim())) throw new Error('it has not five fields')
   const cron = new Cron(text.trim(), { utcOffset: 0 })
@@ -56,7 +56,7 @@ interface TimelineState {
   readonly health: Health
   /** The schedule counts from this time. Undefined until the first check. */
   copiedMs?: number | undefined
-  /** Undefined: the last check has passed. */
+  /** Why the last check failed, or undefined if it passed. */
   checkFailure?: Failure | undefined
   copyFailure?: Failure | undefined
   fork?: Fork | undefined
@@ -66,7 +66,7 @@ interface TimelineState {
 
 const POLL_MS = 250
 const REQUESTS_MAX = 100
-/** Listings of the whole archive cost about this many requests for each check. */
+/** The budget for listing the whole archive, in requests per check. */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
 
@@ -76,11 +76,13 @@ export class Maintenance {
   readonly #pruner: Pruner
   readonly #retention: RetentionAgreement
   readonly #requests = new Map<string, CopyStatus | null>()
-  /** Each attempt may cost the leader a whole tree. */
+  /**
+   * Delays retries of a full copy, because each attempt may make the leader send its whole tree.
+   */
   readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
   readonly #checkBackoff: Backoff
   #state: TimelineState | undefined = undefined
-  /** By the monotonic clock. */
+  /** The earliest time for each task, by the monotonic clock. */
   readonly #notBeforeMs = { copy: 0, check: 0, listing: 0 }
 
   constructor(options: MaintenanceOptions, recorder: Recorder) {
@@ -104,7 +106,10 @@ export class Maintenance {
     }
   }
 
-  /** Asks for a copy with all that is committed now. Asking again with the name does nothing. */
+  /**
+   * Requests a full copy that includes everything committed so far. Repeating a request with the
+   * same name does nothing.
+   */
   request(name: string): void {
     const requests = this.#requests
     if (requests.has(name)) return
@@ -132,7 +137,7 @@ export class Maintenance {
     if (!this.#recorder.canCopy || performance.now() < this.#notBeforeMs.copy) return false
     if (checkFailure?.reason === 'VerificationFailed') return true
     if (copiedMs === undefined) return false
-    // The last copy has the time of a clock that was ahead.
+    // Detect a last copy that was dated by a clock that was ahead.
     const isInFuture = copiedMs > Date.now() + CLOCK_SKEW_MS
     const isAsked = [...this.#requests.values()].includes(null)
     return isAsked || isInFuture || Date.now() >= this.#options.schedule(copiedMs)
@@ -142,7 +147,8 @@ export class Maintenance {
     const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
       const status = await this.#storeCopy(state)
-      // A lifecycle rule must not take the records of a timeline that still grows.
+      // Write the records again, so that a lifecycle rule doesn't expire them while the timeline
+      // still grows.
       Object.assign(state, { copyFailure: undefined, hasRecords: false })
       this.#pruner.retry()
       this.#notBeforeMs.listing = 0
@@ -220,18 +226,22 @@ export class Maintenance {
       await health.examine(catalog, confirmed)
       state.copiedMs ??= health.findings?.newest.timeMs
     } finally {
-      // Also after a failure: a full store takes nothing until expired objects are gone.
+      // Prune even after a failure, because a full store accepts nothing until expired objects are
+      // deleted.
       if (own) await this.#pruner.run(catalog, own, { ...terms, history: own.history })
     }
   }
 
-  /** A full store cannot take the first copy of a new timeline. */
+  /**
+   * Deletes the predecessor's expired objects, in case the store is too full for the first copy of
+   * a new timeline.
+   */
   async #prunePredecessor(): Promise<void> {
     const { store, checkMs } = this.#options
     const { blocked } = this.#recorder
     const name = blocked?.parent?.timeline
     if (name === undefined) return
-    // The outbox reports a store that fails.
+    // Ignore errors here, because the outbox already reports a failing store.
     const catalog = await readCatalog(store).catch(() => undefined)
     const parent = catalog && timelineIn(catalog, name)
     if (catalog && parent) {

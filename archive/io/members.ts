@@ -1,4 +1,7 @@
-/** Where the archiver finds the quorum ports, and how it proves that it may use them. */
+/**
+ * Finds the quorum addresses of the members, and the credentials that the archiver needs to
+ * connect.
+ */
 import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { Log } from '../../lib/base/ports.ts'
@@ -23,7 +26,10 @@ import { ArchiveError } from '../errors.ts'
 import type { EnsembleAccess } from './leader-link.ts'
 
 export interface Members extends EnsembleAccess {
-  /** Adds the server lines of a leader: a reconfiguration may replace all members. */
+  /**
+   * Adds the server lines that a leader has sent, because a reconfiguration may replace all
+   * members.
+   */
   readonly learn: (text: string) => void
 }
 
@@ -53,14 +59,14 @@ function learning(
   }
 }
 
-/** For an ensemble without TLS or SASL between its members. */
+/** Creates the access to an ensemble that uses neither TLS nor SASL between its members. */
 export function membersAt(addresses: readonly HostPort[]): Members {
   return learning(() => addresses, { security: PLAINTEXT, silentMs: SILENT_MS })
 }
 
 /**
- * From the zoo.cfg of any member. The server lines are read again for each search of the leader.
- * Rejects with ConfigError or ArchiveError.
+ * Creates the access to an ensemble from the zoo.cfg of any member. The server lines are read again
+ * for each search of the leader. Rejects with ConfigError or ArchiveError.
  */
 export async function membersOf(
   zooCfg: string,
@@ -112,7 +118,7 @@ export async function membersOf(
   return learning(given, { security: withAuth(links, auth), silentMs })
 }
 
-/** The archiver serves no clients, so it needs no keys for them. */
+/** Sets up Kerberos for the quorum links only, because the archiver serves no clients. */
 async function kerberosOf(config: Config, log: Log): Promise<LinkKerberos | undefined> {
   const { loadKerberos } = await import('../../node/io/kerberos/load.ts')
   const auth = { ...config.auth, sasl: { ...config.auth.sasl, service: undefined } }
@@ -129,8 +135,8 @@ function serverLines(zooCfg: string): string {
 }
 
 /**
- * The archiver has no data directory, so it reads the file as a member would. The client port in
- * the file may fit only one of the server lines.
+ * Parses a member's zoo.cfg. The archiver has no data directory with a `myid`, so it reads the file
+ * as one of the members would. The client port in the file may match only one of the server lines.
  */
 function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
   const readAs = (id: string | undefined): Config => {

@@ -23,7 +23,7 @@ import type { SegmentLog } from '../segment-log.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { type Chunks, placeOf, type Store } from '../store.ts'
 
-/** Higher levels take twice the time, for a few percent. */
+/** Higher compression levels take twice as long, and save only a few percent. */
 const GZIP = { level: 2, chunkSize: 256 << 10 } as const
 const NEWLINE = 0x0a
 
@@ -37,7 +37,7 @@ async function readAll(store: Store, key: string): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
-/** Reads the object back: a store may confirm what it has not kept. */
+/** Writes an object and reads it back, because a store may acknowledge data that it hasn't kept. */
 export async function writeChecked(store: Store, key: string, bytes: Uint8Array): Promise<void> {
   await store.write(key, [bytes])
   const found = await readAll(store, key).catch((error: unknown) => {
@@ -47,7 +47,10 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
   throw new ArchiveError('store', `${placeOf(store, key)}: the store has kept other bytes`)
 }
 
-/** Without reading it back: a second archiver may write it too. The next listing shows a loss. */
+/**
+ * Writes a header without reading it back, because a second archiver may write it too. If it is
+ * lost, the next listing shows that.
+ */
 export function writeHeader(
   store: Store,
   named: Header | OwnerRecord,
@@ -60,7 +63,7 @@ export async function readHeader(store: Store, named: Header | OwnerRecord): Pro
   return parseRecord(named, await readAll(store, keyOf(named)), placeOf(store, keyOf(named)))
 }
 
-/** `before` is the transaction that the segment follows, if it is known. */
+/** Compresses a segment. `before` is the transaction that the segment follows, if it is known. */
 export function packSegment(
   segment: Segment,
   log: SegmentLog,
@@ -72,11 +75,14 @@ export function packSegment(
     afterHeaderSha256: before && sha256(headerOf(before)),
   }
   const record = encodeRecord(segment, { transactions: log.count, ...sums })
-  // A copy, because a small result would keep the whole output buffer of zlib alive.
+  // Copy the result, because a small one would keep zlib's whole output buffer alive.
   return new Uint8Array(gzipSync(Buffer.concat([record, log.bytes]), GZIP))
 }
 
-/** Two archivers of one timeline may have received the transaction `before` in different forms. */
+/**
+ * Whether a segment can follow the transaction `before`. Two archivers of one timeline may have
+ * received that transaction in different encodings.
+ */
 export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields
   if (afterHeaderSha256 !== undefined && afterHeaderSha256 !== sha256(headerOf(before))) {
@@ -116,7 +122,7 @@ function checkSum(place: string, found: string, expected: string): void {
   if (found !== expected) throw damaged(place, `has the SHA-256 ${found}; expected ${expected}`)
 }
 
-/** The chunks, while `sum` counts them. */
+/** Passes the chunks through, while `sum` computes their size and checksum. */
 function summed(chunks: Chunks) {
   const sum = { hash: createHash('sha256'), bytes: 0 }
   async function* passing(): AsyncGenerator<Uint8Array> {
@@ -129,13 +135,15 @@ function summed(chunks: Chunks) {
   return { chunks: passing(), sum }
 }
 
-/** Errors of either stream reach the reader of the result. */
+/** Pipes the chunks through a stream. Errors of either side reach the reader of the result. */
 function through(chunks: Chunks, transform: NodeJS.ReadWriteStream): AsyncIterable<Uint8Array> {
   const source = Readable.from(chunks, { objectMode: false })
   return pipeline(source, transform, () => undefined) as AsyncIterable<Uint8Array>
 }
 
-/** The manifest comes last: without it the snapshot does not count. */
+/**
+ * Writes a full copy. The manifest is written last, because readers ignore a snapshot without one.
+ */
 export async function writeCopy(store: Store, copy: Copy, database: Database): Promise<CopyFields> {
   const { chunks, sum } = summed(through(snapshotBytes(database), createGzip(GZIP)))
   await store.write(keyOf(dataOf(copy)), chunks)

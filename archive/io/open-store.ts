@@ -1,4 +1,4 @@
-/** Chooses the store for a location. Only a bucket loads the AWS SDK. */
+/** Chooses the store for a location. The AWS SDK is loaded only for buckets. */
 import { ArchiveError } from '../errors.ts'
 import type { Store } from '../store.ts'
 import { FolderStore } from './folder-store.ts'
@@ -8,7 +8,10 @@ export function isUrl(location: string): boolean {
   return /^[a-z][a-z\d+]+:\/\//i.test(location)
 }
 
-/** Rejects with ArchiveError. It does not contact the store. */
+/**
+ * Opens a store without contacting it. Rejects with ArchiveError if the location or settings are
+ * invalid.
+ */
 export async function openStore(location: string, env: Environment): Promise<Store> {
   if (!isUrl(location) && location !== '') return new FolderStore(location)
   const [, bucket, path = ''] = /^s3:\/\/([^/]+)(\/.*)?$/i.exec(location) ?? []

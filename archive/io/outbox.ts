@@ -1,4 +1,6 @@
-/** Writes to the store, one after the other. Each is repeated for as long as the store fails. */
+/**
+ * A queue of writes to the store. They run one at a time, and each is retried until it succeeds.
+ */
 
 import { Backoff } from '../../lib/base/backoff.ts'
 import type { Log } from '../../lib/base/ports.ts'
@@ -14,7 +16,7 @@ export class Outbox {
   #count = 0
   #last: Promise<void> = Promise.resolve()
 
-  /** After `signal`, nothing more is written. */
+  /** Nothing more is written once `signal` aborts. */
   constructor(log: Log, signal: AbortSignal) {
     this.#log = log
     this.#signal = signal
@@ -25,7 +27,7 @@ export class Outbox {
     return this.#bytes
   }
 
-  /** Why the oldest write has failed; undefined: it has not. */
+  /** Why the oldest write is failing, or undefined if it isn't. */
   get failure(): string | undefined {
     return this.#failure
   }

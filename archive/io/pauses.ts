@@ -1,7 +1,7 @@
 /** Waiting between attempts. */
 import { setTimeout } from 'node:timers/promises'
 
-/** Resolves early at `signal`. */
+/** Waits for `ms`, or until the signal aborts. */
 export async function pause(ms: number, signal?: AbortSignal): Promise<void> {
   await setTimeout(ms, undefined, { signal }).catch(() => undefined)
 }

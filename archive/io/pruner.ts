@@ -1,4 +1,7 @@
-/** Deletes what retention.ts has decided, after it has restored what stays. */
+/**
+ * Deletes the objects that retention.ts considers expired, after verifying that the remaining ones
+ * can be restored.
+ */
 
 import { Backoff } from '../../lib/base/backoff.ts'
 import { messageOf } from '../../lib/base/error-message.ts'
@@ -17,13 +20,19 @@ export interface PrunerOptions {
   readonly log: Log
 }
 
-/** The window of an archiver's own ensemble. Other histories keep theirs, if that is longer. */
+/**
+ * The retention of the archiver's own ensemble. Other histories keep their own retention if it is
+ * longer.
+ */
 interface OwnWindow {
   readonly history: string | undefined
   readonly retentionMs: number
 }
 
-/** Each attempt restores a chain, so a store that refuses to delete is not asked often. */
+/**
+ * The pause after the store has refused a delete. It is long, because each attempt first restores a
+ * chain.
+ */
 const REFUSED_PAUSE_MS = 3_600_000
 
 export class Pruner {
@@ -47,13 +56,13 @@ export class Pruner {
     return reason && `expired objects stay: ${reason}`
   }
 
-  /** Forgets earlier failures: their cause may be repaired. */
+  /** Forgets earlier failures, because their cause may have been repaired. */
   retry(): void {
     this.#damaged.clear()
     this.#notBeforeMs = 0
   }
 
-  /** Never rejects: a failure becomes the warning. */
+  /** Deletes expired objects. It never rejects, and reports a failure as `warning` instead. */
   async run(catalog: Catalog, own: Timeline, window: OwnWindow): Promise<void> {
     const { store, log } = this.#options
     this.#storeClock.see(own.writtenMs)
@@ -73,10 +82,14 @@ export class Pruner {
     }
   }
 
-  /** The beginning of the window, by the earliest of three clocks. */
+  /**
+   * When the retention window begins, by the earliest of the archiver's, the store's and the
+   * leader's clock.
+   */
   #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock
-    // After a whole window without a transaction, each of its moments has the newest state.
+    // Ignore the leader's clock after a whole window without a transaction, because the state
+    // hasn't changed in that time.
     const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
     return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
   }

@@ -1,4 +1,4 @@
-/** Lists an archive, and reads the records that say whose its timelines are. */
+/** Lists an archive, and reads the records that name the owners of its timelines. */
 import { type Catalog, catalogOf, type Timeline } from '../catalog.ts'
 import { unlessDamage } from '../errors.ts'
 import { OWNERS, parseKey, ROOT } from '../names.ts'
@@ -20,7 +20,7 @@ export async function inGroups<T, R>(
   return results
 }
 
-/** Rejects with ArchiveError. */
+/** Reads the catalog of a store. Rejects with ArchiveError if the store fails. */
 export async function readCatalog(store: Store): Promise<Catalog> {
   const headers = new Map<string, HeaderFields>()
   const read = async (prefix: string): Promise<readonly Listed[]> => {
@@ -35,7 +35,8 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     })
     return listed
   }
-  // In this order, the listing has the first copy of each record that is no longer pending.
+  // The records were read before the listing, so it includes the first copy of every timeline that
+  // is no longer pending.
   const catalog = catalogOf(
     store.location,
     [...(await read(OWNERS)), ...(await read(ROOT))],
@@ -51,7 +52,7 @@ async function sized(store: Store, timeline: Timeline): Promise<Timeline> {
   return { ...timeline, znodes: manifest?.znodes }
 }
 
-/** Changes when an owner record is written or lost. */
+/** Returns a fingerprint of the owner records, which changes when one is written or lost. */
 export function ownersVersion(listed: Iterable<Listed>): string {
   return [...listed]
     .filter(({ key }) => key.startsWith(OWNERS))

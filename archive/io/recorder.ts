@@ -55,7 +55,7 @@ export interface RecorderOptions extends Claimant {
   readonly log: Log
 }
 
-/** One instant by both clocks. */
+/** One instant, by the wall clock and by the monotonic clock. */
 export interface Instant {
   readonly wallMs: number
   readonly monotonicMs: number
@@ -64,7 +64,7 @@ export interface Instant {
 export interface RecorderReport {
   /** When a leader with a quorum was last heard. */
   readonly heard: Instant | undefined
-  /** The store has all that had arrived until then. */
+  /** The store contains every transaction that had arrived by this time. */
   readonly caughtUp: Instant | undefined
   /** Why there is no link. */
   readonly linkFailure: string | undefined
@@ -72,23 +72,28 @@ export interface RecorderReport {
   readonly refusal: string | undefined
 }
 
-/** What was committed just before the end may still be on its way. */
+/**
+ * How long the recorder keeps reading at shutdown, because the last commits may still be in flight.
+ */
 const LAST_READS_MS = 200
-/** A refused archiver asks again after this many checks, also if no owner record has changed. */
+/** A refused archiver asks again after this many checks, even if no owner record has changed. */
 const REFUSED_CHECKS = 60
 
 export class Recorder {
   readonly leaderClock: RemoteClock = new RemoteClock()
   readonly #options: RecorderOptions
   readonly #outbox: Outbox
-  /** Apache's leader keeps metrics for each id that it has ever seen. */
+  /**
+   * The server ids are reused, because Apache's leader keeps metrics for every id that it has ever
+   * seen.
+   */
   readonly #serverIds = { transactions: newServerId(), copies: newServerId() }
-  /** Each attempt costs the leader a whole tree. */
+  /** Delays retries after a refusal, because each attempt makes the leader send its whole tree. */
   readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
   #writer: TimelineWriter | undefined = undefined
   /** The last writer whose timeline a leader has continued, or that was admitted. */
   #proven: TimelineWriter | undefined = undefined
-  /** The link that is up to date. */
+  /** The current link, once it has caught up with the leader. */
   #link: Link | undefined = undefined
   #identity: Identity | undefined = undefined
   /** The end of a timeline that the leader could not continue. */
@@ -118,7 +123,7 @@ export class Recorder {
     return this.#link !== undefined && this.#outbox.failure === undefined
   }
 
-  /** The place of a successor that the store does not take. */
+  /** The placement of a new timeline that can't begin because writes to the store fail. */
   get blocked(): Placement | undefined {
     return this.#outbox.failure === undefined ? undefined : this.#succession
   }
@@ -129,15 +134,16 @@ export class Recorder {
     return { heard, caughtUp, linkFailure: this.#linkFailure, refusal: this.#refusal }
   }
 
-  /** Resolves after `signal`, when all that has arrived is in the outbox. */
+  /** Records until `signal` aborts. Resolves once everything that has arrived is in the outbox. */
   async run(signal: AbortSignal): Promise<void> {
     const alarm = setInterval(() => this.#tick(), this.#options.intervalMs)
     const stopped = new Promise(resolve => signal.addEventListener('abort', resolve))
     const drained = (): Promise<unknown> => Promise.race([this.#outbox.drained(), stopped])
-    // After a link that failed before it was up to date. The leader may have sent a whole tree.
+    // Back off after a link that failed before it had caught up, because the leader may have sent a
+    // whole tree.
     const backoff = new Backoff(100, 60_000)
     while (!signal.aborted) {
-      // A tree that waits for the store stays in memory, so there is never a second one.
+      // Wait for the store first, so that there is never more than one tree in memory.
       if (this.#isFull || this.#writer?.stored === undefined) await drained()
       if (this.#writer === undefined) {
         this.#outbox.add(0, () => this.#resume())
@@ -182,7 +188,7 @@ export class Recorder {
     else this.leaderClock.see(this.#writer.stored?.transactionMs ?? 0)
   }
 
-  /** One link from its beginning to its end. Returns false if the next one should wait. */
+  /** Runs one link until it ends. Returns false if the next attempt should be delayed. */
   async #follow(signal: AbortSignal): Promise<boolean> {
     const { ensemble, log } = this.#options
     this.#isFull = false
@@ -218,7 +224,7 @@ export class Recorder {
       if (this.#isFull || writer === undefined) return
       this.leaderClock.see(timeOf(entry))
       if (!writer.add(zxid, entry)) return
-      // What fits is kept. The next link asks for the rest.
+      // When the buffer is full, keep what is in it. The next link asks for the rest.
       this.#isFull = this.#outbox.bytes + writer.heldBytes > this.#options.bufferBytes
     },
     upToDate: (link, tree) => {
@@ -248,7 +254,10 @@ export class Recorder {
     this.#refusalBackoff.reset()
   }
 
-  /** Transactions wait in the outbox until the timeline is admitted. */
+  /**
+   * Begins a new timeline with a tree. Its transactions wait in the outbox until the timeline is
+   * admitted.
+   */
   #begin(link: Link, tree: ReceivedTree): void {
     const identity = this.#identityOf(link)
     const writtenMs = Math.max(tree.timeMs, tree.database.lastWrite().timeMs)
@@ -273,7 +282,8 @@ export class Recorder {
         this.#accept(writer)
         return result
       }
-      // A record that stays is pending, and only delays the next attempt.
+      // If this delete fails, the leftover record is only pending, and merely delays the next
+      // attempt.
       if (result === COLLISION) {
         await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
       }
@@ -296,7 +306,8 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
-      // An ensemble and its clone may follow the same parent with the same identity.
+      // Give the history a unique name, because an ensemble and its clone may follow the same
+      // parent with the same identity.
       history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
@@ -313,7 +324,10 @@ export class Recorder {
     return header
   }
 
-  /** The link stays open meanwhile: its end shows that another ensemble may have come. */
+  /**
+   * Waits before asking for admission again. The link stays open, because its end is the sign that
+   * another ensemble may have taken the address.
+   */
   async #retryLater(link: Link, { isPermanent }: NotAdmitted): Promise<void> {
     const { store, checkMs } = this.#options
     const ending = new AbortController()
@@ -343,8 +357,8 @@ export class Recorder {
   }
 
   /**
-   * The leader's tree over a second link, so that transactions keep arriving, and the time for its
-   * copy. When this resolves, the timeline in the store reaches the tree. Rejects if the leader
+   * Fetches the leader's tree for a full copy, over a second link so that transactions keep
+   * arriving. Resolves once the stored timeline has caught up with that tree. Rejects if the leader
    * changes or the store fails meanwhile.
    */
   async takeTree(writer: TimelineWriter): Promise<ReceivedTree> {
@@ -358,12 +372,13 @@ export class Recorder {
     }
     const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
     await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
-    // Until its first transaction, Apache's leader names the same tree by its own epoch.
+    // Until its first transaction, Apache's leader labels the tree with the zxid that starts its
+    // own epoch.
     if (writer.reached < database.lastZxid) database.lastZxid = writer.reached
     writer.seal()
     const takenMs = Date.now()
     await until(() => writer.storedZxid >= database.lastZxid)
-    // With a clock that is behind, the copy would stand for moments before its transactions.
+    // If our clock is behind, the copy must not be dated before its own transactions.
     const writtenMs = writer.stored?.transactionMs ?? database.lastWrite().timeMs
     return { database, timeMs: Math.max(takenMs, writtenMs) }
   }

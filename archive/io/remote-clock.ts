@@ -1,9 +1,11 @@
-/** The clock of another machine: a time that it has shown, and how long ago that was seen. */
+/**
+ * Estimates another machine's clock from a time that it has reported, and how long ago that was.
+ */
 export class RemoteClock {
   #shownMs = 0
   #seenAtMs: number = performance.now()
 
-  /** Never later than that clock is. */
+  /** The estimated time, which is never ahead of the real clock. */
   get nowMs(): number {
     return this.#shownMs + this.ageMs
   }

@@ -1,4 +1,7 @@
-/** The variables of stores.md. The SDK reads its other variables and files itself. */
+/**
+ * Reads the environment variables that stores.md lists. The SDK reads its other variables and files
+ * itself.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
@@ -11,13 +14,17 @@ export type Environment = Readonly<Record<string, string | undefined>>
 const CONNECT_MS = 5000
 export const SILENT_MS = 30_000
 
-/** Requests to STS use the same proxy and authorities. Throws ArchiveError. */
+/**
+ * Builds the configuration of the S3 client. Requests to STS use the same proxy and CAs. Throws
+ * ArchiveError for invalid settings.
+ */
 export function configOf(env: Environment): S3ClientConfig {
   const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']
   const ca = env['AWS_CA_BUNDLE']
   const keys = env['ZK_S3_KEYS']
-  // A cloud identity may come from a public STS, while the store has a private authority.
+  // Also trust the public CAs, because credentials may come from a public STS while the store has a
+  // private CA.
   const publicCas = keys || env['AWS_ACCESS_KEY_ID'] ? [] : rootCertificates
   // The timeout ends a connection to a proxy that never answers.
   const agent = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }
@@ -29,7 +36,8 @@ export function configOf(env: Environment): S3ClientConfig {
     // Many stores refuse the checksums that the SDK sends by default.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    // With this header, the SDK sends large uploads through an agent without proxy and authorities.
+    // With this header, the SDK sends large uploads through an agent that ignores our proxy and
+    // CAs.
     expectContinueHeader: false,
     requestHandler: {
       connectionTimeout: CONNECT_MS,
@@ -40,7 +48,10 @@ export function configOf(env: Environment): S3ClientConfig {
   }
 }
 
-/** The files of a mounted Secret. They expire at once, so that each request reads them again. */
+/**
+ * Reads credentials from the files of a mounted Secret. They are marked as expired, so that each
+ * request reads the files again.
+ */
 function keysIn(folder: string) {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
   const hasToken = existsSync(join(folder, 'AWS_SESSION_TOKEN'))
@@ -52,13 +63,16 @@ function keysIn(folder: string) {
   }
 }
 
-/** As curl reads them: a proxy needs no scheme, and a domain includes its subdomains. */
+/**
+ * Reads the proxy variables as curl does: a proxy needs no scheme, and a domain includes its
+ * subdomains.
+ */
 function proxiesOf(env: Environment): Record<string, string> | undefined {
   const variable = (name: string): string => (env[name.toLowerCase()] || env[name] || '').trim()
   const proxies = ['HTTP_PROXY', 'HTTPS_PROXY'].filter(variable).map(name => {
     const url = variable(name).replace(/^(?!\w+:\/\/)/, 'http://')
     if (/^https?:/i.test(url) && URL.canParse(url)) return [name, new URL(url).href] as const
-    // The value may hold a password.
+    // Don't print the value, which may contain a password.
     throw new ArchiveError('target', `${name} names no HTTP proxy; expected http://host:port`)
   })
   if (proxies.length === 0) return undefined
@@ -77,7 +91,10 @@ export type Encryption = Pick<PutObjectRequest, 'ServerSideEncryption' | 'SSEKMS
 
 const METHODS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
 
-/** What each upload asks for. Reading needs no header. Throws ArchiveError. */
+/**
+ * Returns the encryption headers for uploads. Reads need none. Throws ArchiveError for invalid
+ * settings.
+ */
 export function encryptionOf(env: Environment): Encryption {
   const key = env['ZK_S3_KMS_KEY_ID'] || undefined
   const wanted = env['ZK_S3_ENCRYPTION'] || (key && 'aws:kms')

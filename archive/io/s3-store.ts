@@ -23,7 +23,10 @@ import {
   SILENT_MS,
 } from './s3-settings.ts'
 
-/** With 10,000 parts an object may have 80 GB. Some stores need parts of equal size. */
+/**
+ * The size of a part in a multipart upload. The limit of 10,000 parts allows objects of 80 GB. Some
+ * stores need parts of equal size.
+ */
 const PART_BYTES: number = 8 << 20
 
 export class S3Store implements Store {
@@ -68,7 +71,7 @@ export class S3Store implements Store {
   async *read(key: string): AsyncGenerator<Uint8Array> {
     const { Body } = await this.#call(key, this.#client.send(new GetObjectCommand(this.#at(key))))
     const body = Body as IncomingMessage
-    // The time-outs of the SDK end with the headers.
+    // The SDK's timeouts only cover the time until the headers arrive.
     body.setTimeout?.(SILENT_MS, () => body.destroy(new Error('the store has stopped sending')))
     try {
       yield* body
@@ -100,7 +103,7 @@ export class S3Store implements Store {
       const MultipartUpload = { Parts: parts }
       await client.send(new CompleteMultipartUploadCommand({ ...at, UploadId, MultipartUpload }))
     } catch (error) {
-      // Abandoned parts cost money.
+      // Abort the upload, because the store charges for abandoned parts.
       if (UploadId !== undefined) {
         await client
           .send(new AbortMultipartUploadCommand({ ...at, UploadId }))
@@ -115,7 +118,10 @@ export class S3Store implements Store {
     }
   }
 
-  /** One by one: stores disagree about the checksum that a request for many objects needs. */
+  /**
+   * Deletes one object per request, because stores disagree about the checksum that a bulk delete
+   * needs.
+   */
   async remove(key: string): Promise<void> {
     await this.#client.send(new DeleteObjectCommand(this.#at(key))).catch((error: Error) => {
       // Unlike S3, some stores report a missing object.
@@ -148,7 +154,7 @@ export class S3Store implements Store {
   }
 }
 
-/** All parts but the last have PART_BYTES. */
+/** Regroups the chunks into parts of PART_BYTES. Only the last part may be shorter. */
 async function* inParts(chunks: Chunks): AsyncGenerator<Buffer> {
   let kept: Uint8Array[] = []
   let length = 0

@@ -11,7 +11,10 @@ import { loadSnapshot } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { placeOf, type Store } from '../store.ts'
 
-/** Rejects with ArchiveError. `warn` is told if the snapshot would need the log after it. */
+/**
+ * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the snapshot
+ * is incomplete without the log that follows it.
+ */
 export async function readSnapshotObject(
   store: Store,
   key: string,

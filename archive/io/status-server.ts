@@ -1,4 +1,4 @@
-/** The archiver's HTTP port (backups.md "Status and metrics"). It shows no data of znodes. */
+/** The archiver's HTTP port (backups.md "Status and metrics"). It never exposes znode data. */
 import { createServer, type IncomingMessage } from 'node:http'
 import { type ArchiverStatus, BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
@@ -8,7 +8,10 @@ import type { Archiver } from './archiver.ts'
 
 type Answer = readonly [status: number, body: string]
 
-/** Without a `token`, no client can ask for a copy. Rejects with the system's error. */
+/**
+ * Starts the HTTP server. Without a `token`, requests for a full copy are refused. Rejects if the
+ * server can't listen.
+ */
 export function serveStatus(
   archiver: Archiver,
   { host, port }: HostPort,

@@ -21,7 +21,7 @@ import {
 } from './objects.ts'
 import type { Outbox } from './outbox.ts'
 
-/** Before compression. */
+/** The size at which a segment is sealed, before compression. */
 const SEGMENT_BYTES: number = 4 << 20
 
 /** What the store holds of the timeline. */
@@ -29,7 +29,7 @@ export interface Stored {
   readonly header: HeaderFields
   readonly untilMs: number
   readonly zxid: Zxid
-  /** The time of the last transaction; undefined: the timeline has none. */
+  /** The time of the last transaction, or undefined if the timeline has none. */
   readonly transactionMs: number | undefined
 }
 
@@ -50,7 +50,7 @@ export class TimelineWriter {
   #stored: Stored | undefined
   #tip: Tip
   #log: SegmentLog
-  /** Segments from a leader that may still lose its election. */
+  /** Segments that are held back because their leader doesn't have a quorum yet. */
   #held: Sealed[] = []
   #isCommitted = false
   #isAbandoned = false
@@ -64,7 +64,7 @@ export class TimelineWriter {
     this.#log = new SegmentLog(tip.zxid)
   }
 
-  /** A new timeline that begins with this tree. Nothing is written unless `admit` gives a header. */
+  /** Begins a new timeline with this tree. Nothing is written unless `admit` gives a header. */
   static begin(
     place: Place,
     name: string,
@@ -90,7 +90,10 @@ export class TimelineWriter {
     return writer
   }
 
-  /** Undefined if the end of the timeline is lost. Rejects with ArchiveError. */
+  /**
+   * Continues an existing timeline. Returns undefined if its end is lost, and rejects with
+   * ArchiveError if the store fails.
+   */
   static async resume(
     place: Place,
     { name, windows, isEndLost, objects }: Timeline,
@@ -108,7 +111,7 @@ export class TimelineWriter {
     return writer
   }
 
-  /** Undefined until the first copy is in the store. */
+  /** What the store holds, or undefined until the first copy has been stored. */
   get stored(): Stored | undefined {
     return this.#stored
   }
@@ -132,19 +135,19 @@ export class TimelineWriter {
     return this.#held.reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
 
-  /** Returns true if it has sealed a segment. */
+  /** Adds a transaction. Returns true if that has filled and sealed a segment. */
   add(zxid: Zxid, entry: Uint8Array): boolean {
     this.#log.add(zxid, entry)
     return this.#log.length >= SEGMENT_BYTES && this.seal()
   }
 
-  /** The leader has a quorum. */
+  /** Records that the leader has a quorum, which releases the held segments to the outbox. */
   commit(): void {
     this.#isCommitted = true
     for (const sealed of this.#held.splice(0)) this.#send(sealed)
   }
 
-  /** The link has ended. What its leader has not committed is forgotten. */
+  /** Discards the uncommitted transactions after the link has ended. */
   endLink(): void {
     if (this.#isCommitted) this.seal()
     this.#isCommitted = false
@@ -152,7 +155,7 @@ export class TimelineWriter {
     this.#log = new SegmentLog(this.tip.zxid)
   }
 
-  /** Returns false if no transaction was waiting. */
+  /** Closes the current segment. Returns false if it had no transactions. */
   seal(): boolean {
     const log = this.#log
     if (log.count === 0) return false
@@ -173,12 +176,12 @@ export class TimelineWriter {
     return true
   }
 
-  /** Drops what waits in the outbox. */
+  /** Drops this timeline's writes that are still in the outbox. */
   abandon(): void {
     this.#isAbandoned = true
   }
 
-  /** For the next `writeRecords`. */
+  /** Sets the retention that the next `writeRecords` stores. */
   setTerms(terms: RetentionTerms): void {
     this.#stored &&= { ...this.#stored, header: { ...this.#stored.header, ...terms } }
   }
@@ -219,13 +222,16 @@ export class TimelineWriter {
       this.#advance(mark.zxid, timeMs, this.#stored?.transactionMs)
       const former = this.#mark
       this.#mark = mark
-      // A store may refuse to delete. Retention reports that.
+      // Ignore a failure to delete the previous mark, which the pruner will report.
       if (former === undefined || keyOf(former) === keyOf(mark)) return
       await store.remove(keyOf(former)).catch(() => undefined)
     })
   }
 
-  /** The time may go back: an earlier one may be from a clock that was ahead. */
+  /**
+   * Records what the store now holds. The time may go back, because the previous one may have come
+   * from a clock that was ahead.
+   */
   #advance(zxid: Zxid, timeMs: number, transactionMs: number | undefined): void {
     invariant(this.#stored !== undefined, 'a timeline begins with its first copy')
     const untilMs = Math.max(timeMs, transactionMs ?? 0)

@@ -13,7 +13,7 @@ import type { SocketTransport } from './transport.ts'
 
 /** Interval of the search for a server with a quorum while the session is read-only. */
 const READ_ONLY_MS = 1000
-/** A server that seems to serve but refuses the client is tried less and less often. */
+/** The limit of the back-off for a server that reports that it serves, but refuses the client. */
 const BACK_OFF_MAX = 32
 
 export class Balance {
@@ -24,7 +24,10 @@ export class Balance {
   #backOff = 1
   #alarm: NodeJS.Timeout | undefined = undefined
 
-  /** `everyMs`: the interval between checks, plus or minus half. 0: never. */
+  /**
+   * `everyMs` is the interval between checks, varied at random by up to half. 0 turns the checks
+   * off.
+   */
   constructor(driver: Driver, transport: SocketTransport, choice: Choice, everyMs: number) {
     this.#driver = driver
     this.#transport = transport
@@ -38,8 +41,8 @@ export class Balance {
   }
 
   /**
-   * The list of servers has changed. The next check comes sooner, but not at the same time as those
-   * of other clients.
+   * Schedules an early check after the list of servers has changed. The delay is random, so that
+   * clients don't all move at once.
    */
   serversChanged(): void {
     this.#backOff = 1
@@ -111,8 +114,8 @@ export async function followConfig(
 }
 
 /**
- * The client addresses of the members in a configuration. It does not contain TLS ports, so these
- * come from the given server with the same host, otherwise from the first one.
+ * Returns the client addresses of the members in a configuration. A configuration has no TLS ports,
+ * so these are taken from the given server with the same host, or else from the first given server.
  */
 export function serversOf(
   config: string,

@@ -40,14 +40,14 @@ export class Choice {
   }
 
   /**
-   * No server could be reached. The names in an ensemble's configuration may be valid only inside
-   * its network, so the client alternates between the given servers and the found ones.
+   * Records that no server could be reached. The names in an ensemble's configuration may be valid
+   * only inside its network, so the client alternates between the given servers and the found ones.
    */
   allFailed(): void {
     this.#isFound = !this.#isFound && this.#found.length > 0
   }
 
-  /** All servers in order of preference. Throws if no name has an address. */
+  /** Returns all servers in order of preference. Throws if no name has an address. */
   async inOrder(): Promise<readonly Server[]> {
     const found = await this.#names.find(this.#isFound ? this.#found : this.#given)
     if (found.length === 0) {

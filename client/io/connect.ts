@@ -1,4 +1,4 @@
-/** A client on Node.js. */
+/** Creates a client for Node.js and connects it. */
 import { randomInt } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { messageOf } from '../../lib/base/error-message.ts'
@@ -22,9 +22,9 @@ import { SocketTransport } from './transport.ts'
 
 export interface ConnectOptions {
   /**
-   * A session expires when no server has heard from the client for this long. Every request is
-   * answered or fails within this time. Servers have their own limits, usually 4 to 40 seconds.
-   * Default: 20,000.
+   * The session timeout. A session expires when no server has heard from the client for this long.
+   * Every request is answered or fails within this time. Servers adjust the value to their own
+   * range, which is usually 4 to 40 seconds. Default: 20,000.
    */
   readonly sessionTimeoutMs?: number | undefined
   /**
@@ -37,42 +37,51 @@ export interface ConnectOptions {
    */
   readonly strategy?: StrategyName | Choose | Strategy | undefined
   /**
-   * Interval of the checks whether the preferred server is back, plus or minus half. Default:
-   * 60,000. 0: never.
+   * How often the client checks whether its preferred server is available again. Each interval
+   * varies at random by up to half, and 0 turns the checks off. Default: 60,000.
    */
   readonly rebalanceMs?: number | undefined
-  /** Uses the servers in /zookeeper/config as soon as it was read, and follows its changes. */
+  /**
+   * Reads the list of servers from /zookeeper/config, and keeps it up to date when the ensemble
+   * changes.
+   */
   readonly followConfig?: boolean | undefined
   /** Allows reads from a server without a quorum, if the server supports that. */
   readonly readOnly?: boolean | undefined
-  /** Opens a new session after the old one has expired. `Ephemeral` restores a znode. */
+  /**
+   * Opens a new session after the old one has expired. Ephemeral znodes are lost with the old
+   * session, unless the `Ephemeral` recipe creates them again.
+   */
   readonly renew?: boolean | undefined
   /**
-   * Continues the session of another client, which then loses its connection: its `session`. Rejects
-   * with `sessionExpired` if the session has ended.
+   * Takes over an existing session. Pass the `session` property of the other client, which then
+   * loses its connection. `connect` rejects with `sessionExpired` if the session has ended.
    */
   readonly session?: Credentials | undefined
-  /** `{ scheme: 'digest', auth: 'user:password' }` */
+  /**
+   * Credentials to send on every connection, such as `{ scheme: 'digest', auth: 'user:password' }`.
+   */
   readonly auth?:
     | readonly { readonly scheme: string; readonly auth: string | Uint8Array }[]
     | undefined
   /** A user for SASL with DIGEST-MD5. */
   readonly sasl?: SaslUser | undefined
   /**
-   * SASL with Kerberos, from the user's ticket cache (true) or with these options. Needs the npm
-   * package `koffi` and MIT's Kerberos library.
+   * Logs in with Kerberos. `true` uses the user's ticket cache. This option needs the npm package
+   * `koffi` and MIT's Kerberos library.
    */
   readonly kerberos?: boolean | KerberosOptions | undefined
   /**
-   * TLS with Node.js's default CAs (true) or with these options. A function is called for each
-   * connection, so that renewed certificates are used.
+   * Connects with TLS. `true` trusts the default CAs of Node.js. If you pass a function, it is
+   * called for each connection, so that it can supply renewed certificates.
    */
   readonly tls?: boolean | TlsOptions | (() => TlsOptions) | undefined
   /**
-   * The client refuses longer requests. Default: 1,048,575, the servers' default (jute.maxbuffer).
+   * The maximum size of a request. Longer requests fail without being sent. Default: 1,048,575,
+   * which is also the servers' default for `jute.maxbuffer`.
    */
   readonly requestMaxBytes?: number | undefined
-  /** Aborts the first connection. */
+  /** Cancels `connect` while it waits for the first connection. */
   readonly signal?: Signal | undefined
 }
 
@@ -98,12 +107,15 @@ const TIMEOUT_MS = 20_000
 const REBALANCE_MS = 60_000
 const REQUEST_MAX_BYTES = 0xfffff
 
-/** The clients of one process take turns. Each process starts at a random position. */
+/**
+ * Counts the clients of this process, so that they choose servers in turn. Each process starts at a
+ * random number.
+ */
 let turn: number = randomInt(2 ** 20)
 
 /**
- * Opens a session with an ensemble: `host:port,host:port/chroot`. If no server accepts it in time,
- * rejects with a ZkError that contains the reason of each server.
+ * Opens a session with the ensemble at `host:port,host:port/chroot`. If no server accepts the
+ * session in time, rejects with a ZkError that says why each server failed.
  */
 export async function connect(addresses: string, options: ConnectOptions = {}): Promise<ZkClient> {
   checkOptions(options, RULES, CONNECT, arguments[2])
@@ -167,9 +179,10 @@ async function firstAnswer(client: ZkClient, signal: Signal | undefined): Promis
       await client.exists('/', { signal })
       return
     } catch (error) {
-      // The client may have no access to the root but to the znodes that it needs.
+      // The client may be denied the root and still have access to the znodes that it needs.
       if (hasCode(error, 'noAuth')) return
-      // The search for a server may take longer than a request. At its end the client is closed.
+      // Finding a server may take longer than a request may wait. If the search fails, the client
+      // is closed.
       if (!hasCode(error, 'requestTimeout', 'connectionLoss') || client.isOver) throw error
     }
   }
@@ -188,7 +201,10 @@ function authOf(auth: ConnectOptions['auth'] = []): readonly AuthInfo[] {
   return auth.map(({ scheme, auth }) => authInfoOf(scheme, auth, CONNECT))
 }
 
-/** The password may come from a variable that is not set. */
+/**
+ * Checks the option `sasl`, because the password may come from an environment variable that isn't
+ * set.
+ */
 function saslOf(sasl: SaslUser | undefined): SaslUser | undefined {
   if (sasl === undefined) return undefined
   const wrong = (['user', 'password'] as const).find(name => typeof sasl[name] !== 'string')
@@ -205,14 +221,16 @@ function ticketsOf(
   return new ServerTickets(kerberos === true ? {} : kerberos, () => transport.host ?? '')
 }
 
-/** Credentials that were stored as JSON have other types. */
+/**
+ * Checks the option `session`, because credentials lose their types when they are stored as JSON.
+ */
 function sessionOf(session: Credentials | undefined): Credentials | undefined {
   if (session === undefined) return undefined
   try {
     const password = bytesOf(session.password, CONNECT)
     if (password !== null) return { id: BigInt.asIntN(64, session.id), password }
   } catch {
-    // The same error for both fields.
+    // Report the same error whichever field is wrong.
   }
   throw badOption('session must be { id, password } with a bigint and a Uint8Array')
 }
@@ -228,7 +246,7 @@ function tlsOf(tls: ConnectOptions['tls']): () => TlsOptions | undefined {
   return ask
 }
 
-/** With NaN, a timeout would either never pass or pass at once. */
+/** Checks a numeric option. With NaN, a timeout would either never pass or pass at once. */
 function numberOf(name: string, value: number, min: number): number {
   if (Number.isInteger(value) && value >= min && value <= INT_MAX) return value
   throw badOption(`${name} is ${value}; expected whole numbers from ${min} to ${INT_MAX}`)

@@ -6,8 +6,9 @@ import type { AclEntry } from '../znodes.ts'
 import { SYSTEM } from './ports.ts'
 
 /**
- * The ACL entry of a user who authenticates with the scheme `digest`, as servers hash it. Throws
- * ZkError without a password, which may come from a variable that is not set.
+ * Returns the ACL entry for a user of the scheme `digest`, with the password hashed as servers
+ * expect it. Throws ZkError if the password is missing, for example because an environment variable
+ * isn't set.
  */
 export function digestAcl(user: string, password: string, perms: number = Perms.all): AclEntry {
   if (typeof user !== 'string' || typeof password !== 'string') {

@@ -9,15 +9,24 @@ import { type Asked, ZkError } from '../errors.ts'
 import type { TicketSource } from '../login.ts'
 
 export interface KerberosOptions {
-  /** Default: the principal of the ticket cache, or the first one of the keytab. */
+  /**
+   * The principal to log in as. Default: the principal of the ticket cache, or the first one in the
+   * keytab.
+   */
   readonly principal?: string | undefined
   /** The path of a keytab. The client gets and renews its tickets with it. */
   readonly keytab?: string | undefined
-  /** Without a keytab: the cache that `kinit` has filled. Default: the user's. */
+  /**
+   * The ticket cache that `kinit` has filled, which is used if there is no keytab. Default: the
+   * user's own cache.
+   */
   readonly ticketCache?: string | undefined
   /** The servers' principal. `_HOST` stands for a server's host. Default: `zookeeper/_HOST`. */
   readonly serverPrincipal?: string | undefined
-  /** Whether `_HOST` is the name that reverse DNS gives, as for Java clients. Default: true. */
+  /**
+   * Whether `_HOST` is replaced by the name from a reverse DNS lookup, as in Java clients. Default:
+   * true.
+   */
   readonly canonicalizeHostName?: boolean | undefined
 }
 
@@ -31,7 +40,10 @@ const RULES: Readonly<Record<keyof KerberosOptions, Rules[string]>> = {
   canonicalizeHostName: FLAG,
 }
 
-/** Clients with the same keytab share their tickets. A ticket cache may get another user. */
+/**
+ * Clients with the same keytab share their tickets. Tickets from a ticket cache aren't shared,
+ * because the cache's user can change.
+ */
 const BY_KEYTAB = new Map<string, Tickets>()
 
 function ticketsOf(login: KerberosLogin): Tickets {
@@ -43,13 +55,15 @@ function ticketsOf(login: KerberosLogin): Tickets {
 }
 
 export class ServerTickets implements TicketSource {
-  /** What keeps the last attempt from logging in, for messages. */
+  /** Why the last attempt to log in failed, for error messages. */
   failures: readonly string[] = []
   readonly #options: KerberosOptions
   readonly #host: () => string
   readonly #tickets: Tickets
 
-  /** `host` gives the host of the present server. Throws ZkError. */
+  /**
+   * `host` returns the host name of the current server. Throws ZkError if the options are unusable.
+   */
   constructor(options: KerberosOptions, host: () => string) {
     checkOptions(options, RULES, CONNECT)
     const { principal, keytab, ticketCache } = options

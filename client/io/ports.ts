@@ -10,7 +10,7 @@ export const SYSTEM: Omit<ClientPorts, 'transport'> = {
       const timer = setTimeout(callback, ms)
       return { cancel: () => clearTimeout(timer) }
     },
-    // Runs after all promises that are settled by now, and before the event loop goes on.
+    // Runs after the callbacks of all settled promises, and before the event loop continues.
     soon: callback => process.nextTick(callback),
   },
   // Cryptographically secure, because nonces are made from it.

@@ -5,7 +5,10 @@ import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { ZkClient } from '../client.ts'
 import { type ConnectOptions, connect } from './connect.ts'
 
-/** Runs `work`, then ends the session. It waits for that end for at most `closeMs`. */
+/**
+ * Opens a session, runs `work` in it, and closes it. Waits at most `closeMs` for the session to
+ * close.
+ */
 export async function inSession<T>(
   place: HostPort,
   options: ConnectOptions,

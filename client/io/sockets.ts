@@ -9,11 +9,15 @@ import {
 import { saysNotAllowed, srvrMode } from '../../lib/wire/srvr.ts'
 import type { Server, ServerMode } from '../strategy.ts'
 
-/** Node.js's own options: `ca`, `cert`, `key`, `pfx`, `passphrase`, `rejectUnauthorized` … */
+/**
+ * The TLS options of Node.js, such as `ca`, `cert`, `key`, `pfx`, `passphrase` and
+ * `rejectUnauthorized`.
+ */
 export interface TlsOptions extends ConnectionOptions {
   /**
-   * Judges a certificate that Node.js does not trust. Returns the reason to refuse it. With
-   * undefined, the server is trusted if the certificate has its name.
+   * Decides about a certificate that Node.js does not trust. Return a reason to refuse it. If the
+   * function returns undefined, the client accepts the certificate, provided that it is issued for
+   * the server's name.
    */
   readonly objectionTo?: ((socket: TLSSocket) => string | undefined) | undefined
 }
@@ -77,7 +81,10 @@ function openSecure(
   })
 }
 
-/** Node.js checks the name only in a certificate that it trusts. */
+/**
+ * Returns the reason to refuse a server's certificate, if any. Node.js checks the host name only in
+ * certificates that it trusts.
+ */
 function errorOf(
   socket: TLSSocket,
   { objectionTo, checkServerIdentity: check = checkServerIdentity }: TlsOptions,
@@ -89,13 +96,19 @@ function errorOf(
     : new Error(`certificate: ${reason}`)
 }
 
-/** OpenSSL's messages also have lines of its source, and only `reason` is for readers. */
+/**
+ * Returns the readable part of an error. OpenSSL's full messages also name lines of its source
+ * code.
+ */
 function reasonOf(error: Error & { readonly library?: string; readonly reason?: string }): string {
   return error.library === undefined ? error.message : (error.reason ?? error.message)
 }
 
 const PROBE_MS = 2000
-/** Enough for `mntr`, and for `cons` with thousands of clients. */
+/**
+ * The longest answer to a four-letter word. It is enough for `mntr`, and for `cons` with thousands
+ * of clients.
+ */
 const ANSWER_MAX_BYTES: number = 4 << 20
 
 /**

@@ -13,7 +13,7 @@ export class SocketTransport implements Transport {
   /** The server dialed last. After its loss, the others are tried first. */
   #current: Server | undefined = undefined
   #wanted: Server | undefined = undefined
-  /** No server has accepted the client since the names were last resolved. */
+  /** True if no server has accepted the client since the names were last resolved. */
   #isRefused = false
   #link: LinkEvents | undefined = undefined
   #socket: Socket | undefined = undefined
@@ -31,12 +31,15 @@ export class SocketTransport implements Transport {
     return this.#current?.name
   }
 
-  /** The host of that server, as the user or the configuration has named it. */
+  /** The host name of the current server, as the user or the configuration gave it. */
   get host(): string | undefined {
     return this.#current?.host
   }
 
-  /** Compares addresses, because a server may have several names. */
+  /**
+   * Whether the client is at this server. Compares addresses, because a server may have several
+   * names.
+   */
   isAt({ address, port }: Server): boolean {
     return this.#current?.address === address && this.#current.port === port
   }
@@ -95,8 +98,8 @@ export class SocketTransport implements Transport {
 
   #open(link: LinkEvents, server: Server): void {
     this.#current = server
-    // The default reason, in case the session gives up waiting before the server answers. An
-    // earlier failure says more.
+    // Record a default reason, in case the session stops waiting before the server answers. Keep an
+    // earlier failure, which is more informative.
     if (!this.#failures.has(server.name)) {
       this.#failures.set(server.name, `${server.name}: no answer in time`)
     }
@@ -113,7 +116,10 @@ export class SocketTransport implements Transport {
     })
   }
 
-  /** The server has accepted the client. After its loss, all names are resolved again. */
+  /**
+   * Records that the server has accepted the client. When that connection is lost, all names are
+   * resolved again.
+   */
   #taken(): void {
     this.#left = []
     this.#isRefused = false

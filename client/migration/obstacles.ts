@@ -1,4 +1,7 @@
-/** What is in the way of a live migration. The status and `zk migrate --check` show this list. */
+/**
+ * Finds the obstacles to a live migration. The ZkCluster's status and `zk migrate --check` show
+ * this list.
+ */
 
 import { DEFAULT_TIMES, MIGRATION_FIRST_IDS, VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import {
@@ -11,9 +14,9 @@ import {
 import type { OldEnsemble, OldServer } from './old-ensemble.ts'
 
 export interface Obstacle {
-  /** One word, also for `migrateFrom.accept`. */
+  /** The obstacle's name, which users can list in `migrateFrom.accept`. */
   readonly name: ObstacleName
-  /** The stage that waits. */
+  /** The stage of the migration that this obstacle blocks. */
   readonly blocks: 'Check' | 'Shadow' | 'Switch' | 'Finish'
   readonly message: string
   readonly remedy: string
@@ -55,7 +58,7 @@ export type ObstacleName =
   | 'Standalone'
   | 'TwoEnsembles'
 
-/** The cluster that takes over. */
+/** The new cluster, which takes over from the old ensemble. */
 export interface Target {
   readonly voters: number
   readonly firstId: number
@@ -82,7 +85,10 @@ export function obstacle(
   return { name, blocks, message: message.slice(0, TEXT_MAX), remedy: remedy + accept }
 }
 
-/** The first id of a block that no old member uses; of any block, if there is none. */
+/**
+ * Returns the first id of a block of server ids that no old member uses. If all blocks are in use,
+ * returns that of the first block.
+ */
 export function freeFirstId(old: readonly Member[]): number {
   const free = MIGRATION_FIRST_IDS.find(first => !old.some(({ id }) => isInBlock(id, first)))
   return free ?? MIGRATION_FIRST_IDS[0]!
@@ -224,7 +230,7 @@ function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found
   }
 }
 
-/** The default of maxSessionTimeout. */
+/** The default of maxSessionTimeout, in ticks. */
 const SESSION_TICKS = 20
 
 function* ofTimes({ servers, settings }: OldEnsemble, { keys }: Target): Found {
@@ -333,10 +339,13 @@ function* ofSecurity({ settings: { keys, hasAllKeys } = {} }: OldEnsemble, targe
 /** Keys whose value is a Java class. */
 const PLUG_IN =
   /^(authProvider\..+|metricsProvider\.className|audit\.impl\.class|ssl\.(quorum\.)?context\.supplier\.class)$/
-/** The classes of Apache whose function members have. */
+/** Matches Apache's own classes, whose features are built into zkcluster. */
 const BUILT_IN = /^org\.apache\.zookeeper\.(?!server\.auth\.KeyAuth)/
 
-/** Members that differ in one of these treat the same request differently. With the defaults. */
+/**
+ * The keys that must be equal on all members, with their defaults. Otherwise members would treat
+ * the same request differently.
+ */
 const ALIKE: Readonly<Record<string, string>> = {
   'jute.maxbuffer': '1048575',
   extendedTypesEnabled: 'false',

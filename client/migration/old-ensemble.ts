@@ -1,6 +1,6 @@
 /**
- * The port to the old ensemble of a migration. It needs only what every ZooKeeper allows: `srvr`
- * and sessions. The operator and `zk migrate` ask in the same way.
+ * The interface to the old ensemble of a migration. It needs only what every ZooKeeper allows:
+ * `srvr` and sessions. The operator and `zk migrate` both use it.
  */
 import type { HostPort, Member, Membership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
@@ -8,22 +8,22 @@ import type { Mode } from '../../lib/wire/srvr.ts'
 
 /** The answer to `srvr`. */
 export interface OldState {
-  /** Undefined: it does not serve. */
+  /** The server's mode, or undefined if it does not serve. */
   readonly mode: Mode | undefined
   readonly version: string
   readonly zxid: Zxid
-  /** Without the connection of the question. */
+  /** The number of client connections, not counting the one that asked. */
   readonly connections: number
 }
 
-/** What a session shows. */
+/** What a short session reveals about an old server. */
 export interface OldSession {
   /** The text of /zookeeper/config; empty if there is none. */
   readonly config: string
   readonly maxSessionTimeoutMs: number
 }
 
-/** An absent value could not be found out. */
+/** The settings of the old ensemble. A field is absent if its value could not be determined. */
 export interface OldSettings {
   readonly mayReconfig?: boolean | undefined
   readonly skipsAcl?: boolean | undefined
@@ -31,7 +31,10 @@ export interface OldSettings {
   readonly tickTimeMs?: number | undefined
   /** Keys of zoo.cfg, and system properties without the prefix `zookeeper.`. */
   readonly keys?: ReadonlyMap<string, string> | undefined
-  /** Members of an Apache ensemble show only those keys of zoo.cfg that become properties. */
+  /**
+   * Whether `keys` is complete. Members of an Apache ensemble show only the keys of zoo.cfg that
+   * become system properties.
+   */
   readonly hasAllKeys?: boolean | undefined
 }
 
@@ -39,7 +42,10 @@ export interface Failure {
   readonly failure: string
 }
 
-/** Questions with one log-in. None of them changes a znode, and none rejects. */
+/**
+ * The queries to the old servers, all with the same credentials. They never change a znode, and
+ * never reject.
+ */
 export interface OldQuestions {
   state(place: HostPort): Promise<OldState | Failure>
   session(place: HostPort): Promise<OldSession | Failure>
@@ -48,20 +54,26 @@ export interface OldQuestions {
 
 export interface OldServer {
   readonly place: HostPort
-  /** Undefined: the configuration is unknown, and the user has named this server. */
+  /**
+   * The server's entry in the configuration. Undefined if the configuration is unknown and the user
+   * has named this server.
+   */
   readonly member: Member | undefined
   readonly state: OldState | undefined
   readonly session: OldSession | undefined
-  /** Why it has no state or no session. */
+  /** Why the server's state or session could not be read. */
   readonly failure: string | undefined
 }
 
 export interface OldEnsemble {
-  /** Undefined: no server has shown one. */
+  /** The ensemble's configuration, or undefined if no server has returned one. */
   readonly membership: Membership | undefined
   readonly servers: readonly OldServer[]
-  /** Absent: they were not read, because no old member leads or votes have moved. */
+  /**
+   * Absent if the settings weren't read, because no old member leads or the votes have already
+   * moved.
+   */
   readonly settings?: OldSettings
-  /** Why the servers were not asked: a Secret is unusable. */
+  /** Set if the servers weren't asked because a Secret is unusable. It describes the problem. */
   readonly secretProblem?: string
 }

@@ -17,12 +17,14 @@ export function placesIn(servers: string): readonly HostPort[] {
 export interface Survey {
   /** The servers that the user has named. */
   readonly named: readonly HostPort[]
-  /** Server lines name the port without TLS, so the port of the named servers counts. */
+  /**
+   * With TLS, the port of the named servers is used, because server lines only have the plain port.
+   */
   readonly hasTls: boolean
-  /** Undefined: the named servers are asked for it. */
+  /** The configuration, if it is already known. Otherwise it is read from the named servers. */
   readonly known?: Membership | undefined
   readonly isOld?: (member: Member) => boolean
-  /** Undefined: the settings are not read. */
+  /** The AdminServer's port. If it is undefined, the settings are not read. */
   readonly adminPort: number | undefined
 }
 
@@ -41,7 +43,7 @@ export function placeOf(
 export async function surveyOld(ask: OldQuestions, survey: Survey): Promise<OldEnsemble> {
   const { named, known, isOld = () => true, adminPort } = survey
   const first = known ? [] : await Promise.all(named.map(place => askServer(ask, place, undefined)))
-  // With the data of an ensemble, a standalone server still lists the members of that ensemble.
+  // A standalone server that was started on an ensemble's data still lists that ensemble's members.
   const listed = first
     .filter(({ state }) => state?.mode !== 'standalone')
     .map(({ session }) => membershipIn(session?.config))
@@ -50,14 +52,15 @@ export async function surveyOld(ask: OldQuestions, survey: Survey): Promise<OldE
   const asked = await Promise.all(
     membership.members.filter(isOld).map(member => {
       const place = placeOf(member, survey)
-      // Such an address would lead to the machine that asks.
+      // A wildcard address would connect to our own machine.
       if (!isAnyHost(place.host)) return askServer(ask, place, member)
       return Promise.resolve({ ...UNASKED, place, member, failure: 'this is no address' })
     }),
   )
   const leader = asked.find(({ state, session }) => state?.mode === 'leader' && session)
   if (leader === undefined) return { membership, servers: asked }
-  // Asked again after the leader, a member that is merely a moment late has caught up.
+  // Ask again after the leader has answered. By then, a member that was only a moment behind has
+  // caught up.
   const servers = await Promise.all(
     asked.map(async server => {
       if (server === leader || server.session === undefined) return server

@@ -16,7 +16,8 @@ import {
 } from './steps.ts'
 
 /**
- * Holds clients back until it is lifted. Java programs share it with Curator's DistributedBarrier.
+ * A barrier that makes clients wait until it is lifted. It is compatible with Curator's
+ * DistributedBarrier.
  */
 export class Barrier {
   readonly #zk: ZkClient
@@ -30,7 +31,7 @@ export class Barrier {
     this.#options = options
   }
 
-  /** Closes the barrier. It stays closed when this client ends. */
+  /** Sets the barrier. It stays in place even after this client has closed. */
   async set(options: Waiting = {}): Promise<void> {
     const signal = signalOf(options, 'set', this.#path)
     await orAbort(
@@ -54,7 +55,7 @@ export class Barrier {
 }
 
 /**
- * Lets a number of clients begin together and end together. Java programs share it with Curator's
+ * Lets a number of clients begin together and end together. It is compatible with Curator's
  * DistributedDoubleBarrier.
  */
 export class DoubleBarrier {
@@ -64,7 +65,7 @@ export class DoubleBarrier {
   readonly #options: RecipeOptions
   readonly #own: string
 
-  /** Each instance is one of `count` participants. */
+  /** Each instance represents one of the `count` participants. */
   constructor(zk: ZkClient, path: string, count: number, options: RecipeOptions = {}) {
     checkRecipe('DoubleBarrier', path, options)
     checkArgument('count', count, COUNT, { operation: 'DoubleBarrier', path })
@@ -89,9 +90,9 @@ export class DoubleBarrier {
       const isComplete = children.filter(isParticipant).length >= this.#count
       if (isComplete)
         await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
-      // Others that have entered may have left already, and then wait for this one.
+      // Other participants may already be leaving, and are then waiting for this one.
       const isReady = isComplete || children.includes(READY)
-      // The own znode is missing if the session has expired, and is then created again.
+      // This participant's znode is missing if its session has expired, and is then created again.
       return isReady || !children.includes(this.#own)
     }
     try {
@@ -116,7 +117,7 @@ export class DoubleBarrier {
       for (let names = await present(); names.length > 0; names = await present()) {
         const [first = ''] = names
         const last = names.at(-1) ?? ''
-        // The first one leaves after all others, which wait for it.
+        // The first participant leaves last, and the others wait for its znode to disappear.
         const isWaiting = first === this.#own && last !== first
         if (!isWaiting) await orAbort(removeOwn(this.#zk, own), signal)
         if (last === this.#own) continue

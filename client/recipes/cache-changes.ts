@@ -1,4 +1,4 @@
-/** The changes of a cache as a loop reads them. */
+/** Delivers the changes of a cache to a `for await` loop. */
 import type { ZnodeData } from '../znodes.ts'
 
 export type CacheChange =

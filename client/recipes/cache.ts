@@ -1,7 +1,7 @@
 /**
- * A copy of a subtree. A persistent recursive watch reports which znodes have changed, and each of
- * them is read again. So the copy of a znode only moves forward, and changes are reported when the
- * new content is there.
+ * Keeps a local copy of a subtree. A persistent recursive watch reports which znodes have changed,
+ * and each of them is read again. So the copy of a znode never goes back in time, and a change is
+ * reported only once its new content has been read.
  */
 import { nameOf, parentOf } from '../../lib/wire/paths.ts'
 import { childOf } from '../chroot.ts'
@@ -13,10 +13,16 @@ import type { ZnodeData } from '../znodes.ts'
 import { CacheChanges, isSameVersion } from './cache-changes.ts'
 import { AbortController, signalOf, type Waiting } from './steps.ts'
 
-/** All at once, the requests for a large subtree would take longer than the session timeout. */
+/**
+ * The limit of concurrent reads. If all requests for a large subtree were sent at once, the last
+ * ones would time out.
+ */
 const READS_MAX = 256
 
-/** Waits for the reads of certain znodes: those with at least this number. */
+/**
+ * A caller that waits for certain znodes to be read. For each path, `open` has the lowest sequence
+ * number of a read that counts.
+ */
 interface Round {
   readonly open: Map<string, number>
   readonly resolve: () => void
@@ -36,22 +42,23 @@ export class Cache {
   readonly #root: string
   readonly #values = new Map<string, ZnodeData>()
   readonly #names = new Map<string, Set<string>>()
-  /** Znodes to read. True: with their children. */
+  /** The znodes to read. The value is true if their children must be read too. */
   readonly #todo = new Map<string, boolean>()
-  /** The numbers of the reads in flight. */
+  /** The sequence number of the read in flight for each path. */
   readonly #reading = new Map<string, number>()
   #reads = 0
   readonly #rounds = new Set<Round>()
   readonly #feeds = new Set<CacheChanges>()
   #watch: Watch | undefined = undefined
-  /** There was no connection, and the watch has not reported the next one yet. */
+  /** True from the loss of a connection until the watch reports that it was restored. */
   #isCutOff = false
   #off = (): void => {}
   readonly #over = new AbortController()
   #error: unknown = undefined
 
   /**
-   * Returns the cache when it is complete. Znodes that this client may not read are missing in it.
+   * Creates a cache, and resolves once it has read the whole subtree. Znodes that this client may
+   * not read are left out.
    */
   static async open(zk: ZkClient, path: string, options: Waiting = {}): Promise<Cache> {
     const signal = signalOf(options, 'open', path)
@@ -91,15 +98,18 @@ export class Cache {
   }
 
   /**
-   * False while the client is not connected, or reads changes of which it knows. The content is
-   * then that of an earlier time.
+   * False while the client is disconnected, or is still reading changes that it has been notified
+   * of. The cache then shows an earlier state.
    */
   get isCurrent(): boolean {
     const isIdle = this.#todo.size === 0 && this.#reading.size === 0
     return isIdle && !this.#isCutOff && !this.#isOver && this.#zk.state === 'connected'
   }
 
-  /** Afterwards the cache contains every write that was acknowledged before, to any client. */
+  /**
+   * Waits until the cache contains every write that was acknowledged to any client before this
+   * call.
+   */
   async sync(): Promise<void> {
     await this.#persist(() => this.#zk.sync(this.#root))
     await this.#round()
@@ -152,7 +162,8 @@ export class Cache {
   #changed({ type, path }: WatchEvent): void {
     if (this.#isOver) return
     if (type === 'reconnected') {
-      // Servers do not report what has happened without a connection.
+      // Servers don't report the changes made while the client was disconnected, so read everything
+      // again.
       this.#isCutOff = false
       this.#plan(this.#root, true)
     } else if (type === 'deleted') this.#drop(path)
@@ -236,9 +247,10 @@ export class Cache {
     for (const feed of this.#feeds) feed.changed(path)
   }
 
-  /** The znode does not exist any more. */
+  /** Removes a znode that no longer exists. */
   #drop(path: string): void {
-    // Only reads may change what is being read, so that no older result comes last.
+    // If a read is in flight, schedule another one. Otherwise its older result could bring the
+    // znode back.
     if (this.#reading.has(path)) {
       this.#todo.set(path, this.#todo.get(path) === true)
       return
@@ -252,7 +264,7 @@ export class Cache {
     for (const feed of this.#feeds) feed.changed(path)
   }
 
-  /** Resolves when everything that is known to have changed was read. */
+  /** Resolves when all znodes that are known to have changed have been read again. */
   async #round(): Promise<void> {
     if (this.#isOver) throw this.#error
     const open = new Map(this.#reading)

@@ -20,13 +20,13 @@ const BYTES = 8
 interface State {
   readonly value: number
   readonly version: number
-  /** The session that has seen it. Servers may have lost their data before the next one. */
+  /** The session that read this state. In a later session, the servers may have lost their data. */
   readonly session: bigint | undefined
 }
 
 /**
- * A number that several clients change. Each change happens exactly once, also when connections are
- * lost. Java programs share it with Curator's DistributedAtomicLong.
+ * A counter that several clients can change. Each change is applied exactly once, even if
+ * connections are lost. It is compatible with Curator's DistributedAtomicLong.
  */
 export class Counter {
   readonly #zk: ZkClient
@@ -44,15 +44,18 @@ export class Counter {
     this.#witness = new Witness(zk, path, options)
   }
 
-  /** The current value, or one that is older by the lag of the server. Creates no znode. */
+  /**
+   * Returns the current value, which may be slightly stale if the server lags behind the leader. It
+   * doesn't create the znode.
+   */
   async get(): Promise<number> {
     checkNoMore(arguments[0], { operation: 'get', path: this.#path })
     return this.#valueOf((await contentOf(this.#zk, this.#path))?.data ?? null)
   }
 
   /**
-   * Adds a whole number, which may be negative. Returns the new value. If the signal ends the call,
-   * nothing was added.
+   * Adds a whole number, which may be negative. Returns the new value. If the signal aborts the
+   * call, nothing was added.
    */
   async add(amount: number = 1, options: Waiting = {}): Promise<number> {
     const signal = signalOf(options, 'add', this.#path)
@@ -70,14 +73,15 @@ export class Counter {
           return next
         } catch (error) {
           if (!hasCode(error, 'badVersion', 'noNode')) throw error
-          // Another client was faster. The server of this one may be behind.
+          // Another client has written first. Sync before reading again, because our server may be
+          // behind.
           await persist(this.#zk, () => this.#zk.sync(this.#path), signal)
         }
       }
     }, signal)
   }
 
-  /** Creates the znode if it is missing. */
+  /** Reads the counter, and creates its znode if it is missing. */
   async #read(signal: Signal | undefined): Promise<State> {
     const zk = this.#zk
     for (;;) {
@@ -93,15 +97,15 @@ export class Counter {
   }
 
   /**
-   * An empty znode may be a container, which a recipe below it has created. No stat shows that, and
-   * servers would delete it with its value when the last child has gone.
+   * Adds a persistent child, so that servers never delete the counter. An empty znode may be a
+   * container that another recipe has created as a parent, which its stat doesn't reveal.
    */
   async #keep(signal: Signal | undefined): Promise<void> {
     const path = childOf(this.#path, KEEP_NAME)
     await createIfMissing(this.#zk, path, null, 'persistent', this.#options, signal)
   }
 
-  /** Empty data is 0, as for Curator. */
+  /** Decodes the value. Empty data counts as 0, as in Curator. */
   #valueOf(data: Uint8Array | null): number {
     if (data === null || data.length === 0) return 0
     if (data.length !== BYTES) throw this.#invalid(`the znode has ${data.length} bytes`)

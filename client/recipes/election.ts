@@ -14,10 +14,10 @@ import {
   type Waiting,
 } from './steps.ts'
 
-/** kazoo's Election has the znodes of its lock. */
+/** `__lock__` is a rival because kazoo's Election uses the same znode names as its lock. */
 const RULES: LineRules = { name: 'latch-', rivals: ['latch-', '__lock__'] }
 
-/** One leader among several candidates. Java programs take part with Curator's LeaderLatch. */
+/** Elects one leader among several candidates. It is compatible with Curator's LeaderLatch. */
 export class Election {
   readonly #zk: ZkClient
   readonly #path: string
@@ -30,15 +30,19 @@ export class Election {
     this.#line = new Line(zk, path, RULES, options)
   }
 
-  /** Waits until this candidate leads. `release` of the result gives up the lead. */
+  /**
+   * Waits until this candidate is the leader. Call `release` on the result to give up the
+   * leadership.
+   */
   async win(id: string, options: Waiting = {}): Promise<Hold> {
     return await this.#line.enter(id, signalOf(options, 'win', this.#path))
   }
 
   /**
-   * Yields a hold each time that this candidate leads. When the hold is lost or released and the
-   * loop goes on, the candidate stands again. Leaving the loop gives up the lead. The loop ends
-   * when the client is closed, and throws when the session expires without `renew`.
+   * Yields a hold each time this candidate becomes the leader. If the hold is lost or released and
+   * the loop continues, the candidate joins the election again. Leaving the loop gives up the
+   * leadership. The loop ends when the client is closed, and throws if the session expires without
+   * `renew`.
    */
   async *stand(id: string, options: Waiting = {}): AsyncGenerator<Hold, void, undefined> {
     const signal = signalOf(options, 'stand', this.#path)
@@ -58,24 +62,30 @@ export class Election {
     }
   }
 
-  /** The ids of the candidates. The first one leads, the others follow in this order. */
+  /**
+   * Returns the ids of the candidates, starting with the leader, in the order in which they would
+   * take over.
+   */
   async candidates(): Promise<readonly string[]> {
     const paths = await this.#paths()
     const found = await Promise.all(paths.map(path => contentOf(this.#zk, path)))
     return found.flatMap(each => each?.text ?? [])
   }
 
-  /** The id of the first candidate; undefined if there is none. */
+  /** Returns the id of the leader, or undefined if there are no candidates. */
   async leader(): Promise<string | undefined> {
     return (await this.#first())?.id
   }
 
-  /** Yields `leader` now and after each change, until the client is closed. Creates no znode. */
+  /**
+   * Yields the leader's id now and after each change, until the client is closed. It doesn't create
+   * any znode.
+   */
   async *follow(options: Waiting = {}): AsyncGenerator<string | undefined, void, undefined> {
     const signal = signalOf(options, 'follow', this.#path)
     const zk = this.#zk
     try {
-      // Null: nothing was yielded yet.
+      // `known` is null until the first value has been yielded.
       for (let known: string | undefined | null = null; ; ) {
         const first = await orAbort(this.#first(signal), signal)
         if (first?.path !== known) yield first?.id

@@ -16,23 +16,28 @@ import {
 } from './steps.ts'
 
 /**
- * An ephemeral znode that is created again after it was deleted, and with the option `renew` of
- * `connect` after its session has expired. Curator's PersistentNode does the same.
+ * An ephemeral znode that is created again whenever it is deleted, like Curator's PersistentNode.
+ * If the client has the option `renew`, the znode also returns after the session has expired.
  */
 export class Ephemeral {
   readonly path: string
   /** Resolves when the znode exists for the first time. */
   readonly created: Promise<void>
-  /** Resolves after `close` and with the end of the client. Rejects if the znode cannot stay. */
+  /**
+   * Resolves after `close`, or when the client ends. Rejects if the znode can't be created again.
+   */
   readonly ended: Promise<void>
   readonly #zk: ZkClient
   readonly #options: RecipeOptions
   readonly #closing = new AbortController()
-  /** The session that has, or may have, created the znode last. */
+  /** The session that last created the znode, or may have created it. */
   #owner: bigint | undefined = undefined
   #data: Data
 
-  /** Creates the znode and missing parents. If another session has the path, waits for its end. */
+  /**
+   * Creates the znode and missing parents. If another session owns a znode at that path, waits
+   * until that znode is gone.
+   */
   static async open(
     zk: ZkClient,
     path: string,
@@ -43,7 +48,7 @@ export class Ephemeral {
     return await whenCreated(new Ephemeral(zk, path, data, { acl: options.acl }), options)
   }
 
-  /** Begins to create the znode. `open` also waits for it. */
+  /** Starts creating the znode in the background. Use `open` to wait until it exists. */
   constructor(zk: ZkClient, path: string, data: Data = null, options: RecipeOptions = {}) {
     checkRecipe('Ephemeral', path, options)
     this.#zk = zk
@@ -63,11 +68,11 @@ export class Ephemeral {
       throw new ZkError(code, { operation: 'create', path })
     })
     this.created = Promise.race([first, never])
-    // The caller may have closed it before.
+    // Avoid an unhandled rejection if the caller closes the znode before it was created.
     this.created.catch(() => {})
   }
 
-  /** Changes the data, also for the times when the znode is created again. */
+  /** Changes the data. The new data is also used whenever the znode is created again. */
   async set(data: Data): Promise<void> {
     this.#data = bytesOf(data, { operation: 'set', path: this.path })
     const write = async (): Promise<void> => {
@@ -76,11 +81,11 @@ export class Ephemeral {
     await this.#untilClosed(persist(this.#zk, write, this.#closing.signal))
   }
 
-  /** Deletes the znode for good. */
+  /** Deletes the znode, and stops creating it again. */
   async close(): Promise<void> {
     this.#closing.abort()
     await whileReached(this.#zk, this.ended).catch((error: unknown) => {
-      // Without a znode there is nothing that stays behind.
+      // If no znode was ever created, nothing is left behind and the error doesn't matter.
       if (this.#owner !== undefined) throw error
     })
   }
@@ -93,7 +98,7 @@ export class Ephemeral {
     const zk = this.#zk
     await this.#untilClosed(this.#keep(onCreated))
     await persist(zk, async () => {
-      // By now another client may have the path.
+      // By now, the znode at this path may belong to another client.
       if (await this.#isOwn()) await unless('noNode', zk.delete(this.path))
     })
   }
@@ -105,7 +110,7 @@ export class Ephemeral {
     while (!signal.aborted) {
       const repeat = this.#owner === undefined ? persist : restore
       if (await repeat(zk, () => this.#create(), signal)) onCreated()
-      // Until the own znode is gone, or that of another session.
+      // Wait until the znode is gone, whether it is ours or belongs to another session.
       await untilEvent(zk, this.path, read, signal)
     }
   }
@@ -118,7 +123,7 @@ export class Ephemeral {
     }
   }
 
-  /** Returns false if another session has the path. */
+  /** Creates the znode. Returns false if another session owns a znode at that path. */
   async #create(): Promise<boolean> {
     const zk = this.#zk
     const data = this.#data

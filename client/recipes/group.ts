@@ -16,7 +16,7 @@ import {
   type Waiting,
 } from './steps.ts'
 
-/** The clients that are up. Java programs take part with Curator's GroupMember. */
+/** Tracks which clients of a group are alive. It is compatible with Curator's GroupMember. */
 export class Group {
   readonly #zk: ZkClient
   readonly #path: string
@@ -30,8 +30,9 @@ export class Group {
   }
 
   /**
-   * Joins under this id. If an earlier session still has the id, waits until that has ended. With
-   * the option `renew` of `connect` the member joins again after its session has expired.
+   * Joins the group under this id. If an earlier session still holds the id, waits until that
+   * session has ended. If the client has the option `renew`, the member joins again after its
+   * session has expired.
    */
   async join(id: string, data: Data = '', options: Waiting = {}): Promise<Membership> {
     if (typeof id !== 'string' || id === '' || id.includes('/')) {
@@ -43,7 +44,7 @@ export class Group {
     return await whenCreated(membership, { signal })
   }
 
-  /** The present members with their data. */
+  /** Returns the current members with their data. */
   async members(): Promise<ReadonlyMap<string, ZnodeData>> {
     const ids = [...(await childrenOf(this.#zk, this.#path))].sort()
     const found = await Promise.all(
@@ -78,7 +79,7 @@ export class Group {
   }
 }
 
-/** The own place in a group. */
+/** This client's membership in a group. Close it to leave the group. */
 export class Membership extends Ephemeral {
   /** Resolves when the member is in the group for the first time. */
   readonly joined: Promise<void> = this.created

@@ -1,4 +1,7 @@
-/** What a lock or a won election gives: a znode that exists as long as its owner has it. */
+/**
+ * A hold represents a lock that was acquired or an election that was won. It lasts as long as its
+ * znode.
+ */
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
 import { isWatchRefusal } from '../errors.ts'
@@ -8,13 +11,15 @@ import type { Created } from '../znodes.ts'
 import { AbortController, removeOwn, untilClient } from './steps.ts'
 
 declare global {
-  /** The platform's type has more members. Pure code only passes it on. */
+  /** The part of the platform's AbortSignal that pure code needs in order to pass it on. */
   interface AbortSignal {
     readonly aborted: boolean
   }
 }
 
-/** The reason in `Hold.signal`, and the error of `run` if the hold was lost. */
+/**
+ * The error for a lost hold. It is the abort reason of `Hold.signal`, and `run` rejects with it.
+ */
 export class LostHoldError extends Error {
   constructor(path: string, reason: string) {
     super(`${path} is not certain any more: ${reason}`)
@@ -26,24 +31,28 @@ const DELETED = 'the znode was deleted'
 const IN_DOUBT = 'the session may have expired'
 
 export class Hold {
-  /** The znode of this owner. */
+  /** The path of the znode that represents this hold. */
   readonly path: string
   /**
-   * The fencing token: larger than those of all earlier owners. A storage that refuses smaller
-   * tokens than the largest one seen is safe from owners that were suspended.
+   * A fencing token, which is larger than the tokens of all earlier owners. If your storage refuses
+   * tokens below the largest one that it has seen, a former owner that was paused can't write to
+   * it.
    */
   readonly token: bigint
   /** Resolves when the hold is lost or released. */
   readonly ended: Promise<void>
   readonly #zk: ZkClient
   readonly #aborter = new AbortController()
-  /** Also aborts with a release. */
+  /** Unlike `signal`, this also aborts when the hold is released. */
   readonly #over = new AbortController()
-  /** What is done when the hold ends. */
+  /** The callbacks to run when the hold ends. */
   readonly #endings: (() => void)[]
   #removal: Promise<void> | undefined = undefined
 
-  /** Returns undefined if the znode is gone already. Rejects if it cannot be read. */
+  /**
+   * Creates the hold for a znode. Returns undefined if the znode is already gone, and rejects if it
+   * cannot be read.
+   */
   static async of(zk: ZkClient, own: Created, signal?: Signal): Promise<Hold | undefined> {
     const isOwn = (): boolean => !zk.isOver && own.stat.ephemeralOwner === zk.session?.id
     await untilClient(zk, () => !zk.isInDoubt || !isOwn(), signal)
@@ -82,8 +91,8 @@ export class Hold {
   }
 
   /**
-   * Like `signal`, but exact after the process was suspended, when the signal could not be sent in
-   * time.
+   * Whether this client certainly still owns the hold. Unlike `signal`, it is correct immediately
+   * after the process was paused, before any timer has fired.
    */
   get isCertain(): boolean {
     if (this.#zk.isInDoubt) this.#lose(IN_DOUBT)
@@ -91,8 +100,9 @@ export class Hold {
   }
 
   /**
-   * Resolves when the next client can be the owner. Does not wait through an outage that may end
-   * the session: the znode is then removed when a server is back.
+   * Releases the hold, and resolves when the next client can become the owner. During an outage
+   * that may end the session, it resolves early, and the znode is removed once a server is
+   * reachable again.
    */
   async release(): Promise<void> {
     await this.#end()
@@ -115,15 +125,15 @@ export class Hold {
   }
 
   /**
-   * Watches the znode, because an administrator may delete it. If the watch is refused, it polls:
-   * to wait for it would block all other clients in the line.
+   * Watches the znode, because an administrator may delete it. If the watch is refused, the hold
+   * polls instead, because waiting for a watch would block all other clients in the line.
    */
   async #watch(refusals: number = 0): Promise<void> {
     const zk = this.#zk
     const { signal } = this.#over
     const watch = ({ type }: WatchEvent): void => {
       if (type === 'deleted') this.#lose(DELETED)
-      // The signal has the reason of an error.
+      // Ignore an error here, because the signal already carries it as its reason.
       else if (this.#removal === undefined) this.#watch().catch(() => {})
     }
     const poll = async (error: unknown): Promise<void> => {

@@ -1,4 +1,7 @@
-/** Clients that stand in line at a znode: the first ones have the lock, a lease, or the lead. */
+/**
+ * A waiting line of clients below a znode. The clients at the front hold the lock, a lease or the
+ * leadership.
+ */
 import type { Signal } from '../ask.ts'
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
@@ -9,13 +12,18 @@ import type { Created, Data } from '../znodes.ts'
 import { Hold } from './hold.ts'
 import { childrenOf, createOwn, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
 
-/** The names of znodes end with one of these texts and their number. */
+/**
+ * How the znodes of a line are named. Each name ends with one of these prefixes and a sequence
+ * number.
+ */
 export interface LineRules {
-  /** That of this client's znode. */
+  /** The prefix of this client's znode. */
   readonly name: string
-  /** Those of the znodes that this client waits for, also from other libraries. */
+  /**
+   * The prefixes of the znodes that this client must wait for, including those of other libraries.
+   */
   readonly rivals: readonly string[]
-  /** This client has its turn when fewer rivals are before it. Default: 1. */
+  /** This client has its turn when fewer than this number of rivals are ahead of it. Default: 1. */
   readonly places?: number
 }
 
@@ -69,7 +77,8 @@ export class Line {
           if (hold !== undefined) return hold
           await orAbort(removeOwn(zk, own.path), signal)
           if (turn === 'behind') return undefined
-          // The session has expired, or the znode was deleted: this client goes to the end.
+          // The session has expired, or the znode was deleted: this client goes to the end of the
+          // line.
         } catch (error) {
           void removeOwn(zk, own.path).catch(() => {})
           throw error
@@ -84,13 +93,19 @@ export class Line {
     const zk = this.#zk
     const { places = 1 } = this.#rules
     const name = own.path.slice(own.path.lastIndexOf('/') + 1)
-    /** Undefined if the own znode is gone, or about to go with its session. */
+    /**
+     * Returns the rivals ahead of this client, or undefined if its own znode is gone or about to
+     * expire.
+     */
     const rivalsBefore = (children: readonly string[]): readonly string[] | undefined => {
       if (!children.includes(name) || own.stat.ephemeralOwner !== zk.session?.id) return undefined
       return this.inOrder(children).filter(rival => numberOf(rival) < numberOf(name))
     }
     let refusals = 0
-    /** Without a watch this client must still notice its turn, or it would block the next ones. */
+    /**
+     * Polls if the watch was refused. A client that missed its turn would block the clients behind
+     * it.
+     */
     const poll = async (error: unknown): Promise<boolean> => {
       if (!isWatchRefusal(error)) throw error
       await zk.backOff(++refusals, { signal })
@@ -102,7 +117,7 @@ export class Line {
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
-        // Any of the clients before it may leave first.
+        // With several places, any of the clients ahead may leave first.
         const isDue = async ({ watch }: Watched): Promise<boolean> => {
           const { children } = await zk.getChildren(this.path, { watch })
           return (rivalsBefore(children)?.length ?? 0) < places
@@ -117,7 +132,10 @@ export class Line {
   }
 }
 
-/** After 2^31 changes of the children, servers append negative numbers. They come last. */
+/**
+ * Returns the sequence number in a name. After 2^31 changes of the children, servers append
+ * negative numbers, which must sort last.
+ */
 function numberOf(name: string): number {
   const number = Number(name.slice(-10))
   return /[-_]-\d{10}$/.test(name) ? 2 ** 32 - number : number

@@ -4,16 +4,16 @@ import { type Hold, runWith } from './hold.ts'
 import { Line, type LineRules } from './line.ts'
 import { checkRecipe, type RecipeOptions, signalOf, type Waiting } from './steps.ts'
 
-/** Curator's and go-zookeeper's mutex, Curator's write lock, and kazoo's lock. */
+/** The name prefixes of exclusive locks in Curator, go-zookeeper and kazoo. */
 const WRITERS = ['lock-', '__WRIT__', '__lock__']
-/** Curator's and kazoo's read locks. */
+/** The name prefixes of read locks in Curator and kazoo. */
 const READERS = ['__READ__', '__rlock__']
 
 export const MUTEX: LineRules = { name: 'lock-', rivals: [...WRITERS, ...READERS] }
 const WRITE: LineRules = { name: '__WRIT__', rivals: [...WRITERS, ...READERS] }
 const READ: LineRules = { name: '__READ__', rivals: WRITERS }
 
-/** What locks and semaphores offer. None of them is reentrant. */
+/** The methods that locks and semaphores have in common. None of them is reentrant. */
 export class Acquirable {
   readonly #line: Pick<Line, 'path' | 'enter' | 'tryEnter'>
 
@@ -21,12 +21,12 @@ export class Acquirable {
     this.#line = line
   }
 
-  /** Waits for a hold, in the order of the requests. */
+  /** Waits until this client gets a hold. Clients are served in the order in which they asked. */
   async acquire(options: Waiting = {}): Promise<Hold> {
     return await this.#line.enter('', signalOf(options, 'acquire', this.#line.path))
   }
 
-  /** Returns undefined if it would have to wait for another client. */
+  /** Like `acquire`, but returns undefined instead of waiting for another client. */
   async tryAcquire(options: Waiting = {}): Promise<Hold | undefined> {
     return await this.#line.tryEnter('', signalOf(options, 'tryAcquire', this.#line.path))
   }
@@ -41,7 +41,10 @@ export class Acquirable {
   }
 }
 
-/** A lock that one client has at a time. Java programs share it with Curator's InterProcessMutex. */
+/**
+ * A lock that only one client can hold at a time. It is compatible with Curator's
+ * InterProcessMutex.
+ */
 export class Lock extends Acquirable {
   constructor(zk: ZkClient, path: string, options: RecipeOptions = {}) {
     checkRecipe('Lock', path, options)
@@ -50,8 +53,8 @@ export class Lock extends Acquirable {
 }
 
 /**
- * A lock for many readers or one writer. A reader waits for the writers that came before it. Java
- * programs share it with Curator's InterProcessReadWriteLock.
+ * A lock for many readers or one writer. A reader waits for the writers that came before it. The
+ * lock is compatible with Curator's InterProcessReadWriteLock.
  */
 export class ReadWriteLock {
   readonly read: Acquirable

@@ -20,15 +20,17 @@ import { Witness } from './witness.ts'
 const NAME = 'qn-'
 
 /**
- * A queue of up to some thousand items. Each is added once and taken once, also when connections
- * are lost. Java programs share it with Curator's SimpleDistributedQueue.
+ * A queue for up to a few thousand items. Each item is added and taken exactly once, even if
+ * connections are lost. It is compatible with Curator's SimpleDistributedQueue.
  */
 export class Queue {
   readonly #zk: ZkClient
   readonly #path: string
   readonly #options: RecipeOptions
   readonly #offers: Witness
-  /** Separate, because an offer to a full tree waits for these removals. */
+  /**
+   * Removals have their own witness, because an offer to a full tree waits until items are removed.
+   */
   readonly #removals: Witness
   /**
    * Items of the last listing that were not tried yet. Later items are always behind them, so the
@@ -45,7 +47,7 @@ export class Queue {
     this.#removals = new Witness(zk, path, options, true)
   }
 
-  /** Adds an item at the end. If the signal ends the call, the item was not added. */
+  /** Adds an item at the end. If the signal aborts the call, the item was not added. */
   async offer(data: Data, waiting: Waiting = {}): Promise<void> {
     const signal = signalOf(waiting, 'offer', this.#path)
     const zk = this.#zk
@@ -79,7 +81,9 @@ export class Queue {
     }
   }
 
-  /** The signal does not interrupt the removal of an item, because the item could be lost. */
+  /**
+   * Takes the first item. The signal doesn't interrupt a removal, because the item could be lost.
+   */
   async #poll(signal: Signal | undefined): Promise<ZnodeData | undefined> {
     for (;;) {
       throwIfAborted(signal)
@@ -100,7 +104,10 @@ export class Queue {
     }
   }
 
-  /** Undefined if the listing is outdated: after an outage, the container may be a new one. */
+  /**
+   * Removes an item and returns it. Returns undefined if the listing is outdated, because the
+   * container may have been created again during an outage.
+   */
   async #remove(path: string, signal: Signal | undefined): Promise<ZnodeData | undefined> {
     const read = async (): Promise<ZnodeData> => {
       const request = persist(this.#zk, () => this.#zk.getData(path), signal)
@@ -115,7 +122,7 @@ export class Queue {
     }, signal)
   }
 
-  /** The names of all items, the first one last. */
+  /** Returns the names of all items in reverse order, so that the oldest is at the end. */
   async #names(signal: Signal | undefined): Promise<string[]> {
     return (await childrenOf(this.#zk, this.#path, { signal })).filter(isItem).sort().reverse()
   }

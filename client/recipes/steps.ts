@@ -17,11 +17,11 @@ export interface RecipeOptions {
 }
 
 export interface Waiting {
-  /** Ends the waiting. `AbortSignal.timeout(1000)` waits for a second. */
+  /** Stops the waiting. For example, `AbortSignal.timeout(1000)` waits for at most a second. */
   readonly signal?: Signal | undefined
 }
 
-/** The container of the znodes of `witness.ts`, in the root of a client. */
+/** The container for the znodes of `witness.ts`, relative to the client's root. */
 export const WITNESSES_PATH = '/zkcluster-witnesses'
 /** The persistent child that keeps servers from deleting a container. */
 export const KEEP_NAME = 'zkcluster-keep'
@@ -31,7 +31,7 @@ interface Aborter {
   abort(reason?: unknown): void
 }
 
-/** The platform's class, which pure code has no type for. */
+/** The platform's AbortController, declared here because pure code has no platform types. */
 export const AbortController: new () => Aborter = (
   globalThis as unknown as { readonly AbortController: new () => Aborter }
 ).AbortController
@@ -42,14 +42,20 @@ export function checkRecipe(operation: string, path: string, options: RecipeOpti
   checkOptions(options, { acl: LIST }, { operation, path })
 }
 
-/** Returns the signal. Throws its reason if it has aborted, and ZkError for other options. */
+/**
+ * Checks the options of a recipe's method, and returns the signal. Throws the signal's reason if it
+ * has already aborted, and ZkError for unknown options.
+ */
 export function signalOf(options: Waiting, operation: string, path: string): Signal | undefined {
   checkOptions(options, ABORTABLE, { operation, path })
   if (options.signal?.aborted === true) throw options.signal.reason
   return options.signal ?? undefined
 }
 
-/** Waits until `isDone`, which may change with each state of the client and with `isInDoubt`. */
+/**
+ * Waits until `isDone` returns true. It is checked whenever the client's state or `isInDoubt`
+ * changes.
+ */
 export async function untilClient(
   zk: ZkClient,
   isDone: () => boolean,
@@ -108,7 +114,10 @@ export async function untilEvent(
   }
 }
 
-/** Repeats `request` after it has created the missing znodes of `parent` as containers. */
+/**
+ * Runs `request`. If `parent` is missing, creates it and its ancestors as containers and tries
+ * again.
+ */
 export async function inContainer<T>(
   zk: ZkClient,
   parent: string,
@@ -164,7 +173,7 @@ export async function sortedChildren(
   return participantsOf(zk, path, children).sort()
 }
 
-/** Without the znodes of the server and of other recipes. */
+/** Filters out the names that aren't participants: /zookeeper and the helper znodes of recipes. */
 function participantsOf(zk: ZkClient, path: string, names: readonly string[]): string[] {
   return names.filter(name => {
     const child = childOf(path, name)
@@ -201,7 +210,8 @@ export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
 
 /**
  * Waits for the removal of an ephemeral znode, but not through an outage that may end its session.
- * The removal then goes on when a server is back, because servers keep sessions through a restart.
+ * The removal then continues when a server is back, because servers keep sessions through a
+ * restart.
  */
 export async function whileReached(zk: ZkClient, removal: Promise<void>): Promise<void> {
   const over = new AbortController()

@@ -1,6 +1,7 @@
 /**
- * Writes whose outcome is known, also when their answers are lost. Each write is a transaction that
- * also changes an ephemeral znode of this client. That znode shows whether the write has happened.
+ * Finds out whether a write was applied when its answer is lost. Each write is a transaction that
+ * also changes an ephemeral znode of this client. That znode, the witness, shows whether the write
+ * has happened.
  */
 import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
@@ -19,11 +20,14 @@ import {
 } from '../persist.ts'
 import { contentOf, inContainer, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
 
-/** The values of a witness. They have one length, because a full tree refuses a longer value. */
+/**
+ * The values of a witness. They have the same length, because a full tree would refuse a longer
+ * value.
+ */
 const DONE = 'done'
 const VOID = 'void'
 
-/** A znode of this client. */
+/** A witness znode that this client owns. */
 interface Own {
   readonly path: string
   readonly session: bigint | undefined
@@ -31,15 +35,16 @@ interface Own {
 }
 
 /**
- * Executes the operation. Returns false if that has not happened and may be tried again.
- * Rejects with the error of the operation, and with `mayHaveHappened` only if the result cannot
- * be known: the session has ended, or a removal had no witness.
+ * Executes the operation. Returns false if it wasn't applied and can be tried again. Rejects with
+ * the error of the operation, and with `mayHaveHappened` only if the result cannot be known: the
+ * session has ended, or a removal had no witness.
  */
 export type Write = (operation: WriteOp<unknown>) => Promise<boolean>
 
 /**
- * The own znodes that no write uses at the moment, by their ACL. Programs create a counter or a
- * queue for a single write, and each of these would leave a znode behind until the session ends.
+ * The witness znodes that no write is using, by their ACL. They are reused because some programs
+ * create a counter or queue for a single write, and each would otherwise leave a znode behind until
+ * the session ends.
  */
 const IDLE = new WeakMap<ZkClient, Map<string, Own[]>>()
 
@@ -49,11 +54,14 @@ export class Witness {
   readonly #options: RecipeOptions
   readonly #idle: Own[]
   readonly #isRemoving: boolean
-  /** Stays until a create succeeds, so that an attempt whose answer was lost leaves no znode. */
+  /**
+   * The name of the next witness. It is kept until a create succeeds, so that a lost answer leaves
+   * no extra znode.
+   */
   #nextName: string | undefined = undefined
   #last: Promise<unknown> = Promise.resolve()
 
-  /** `home` is the znode of the recipe. `isRemoving`: all writes are deletes. */
+  /** `home` is the znode of the recipe. `isRemoving` says that all writes are deletes. */
   constructor(zk: ZkClient, home: string, options: RecipeOptions, isRemoving: boolean = false) {
     this.#isRemoving = isRemoving
     this.#zk = zk
@@ -67,7 +75,7 @@ export class Witness {
 
   /**
    * Runs `work` when earlier work has ended, so that writes keep the order of the calls. The signal
-   * ends the waiting only where no write can have happened.
+   * can abort the work only at points where no write can have been applied.
    */
   async inTurn<T>(work: (write: Write) => Promise<T>, signal: Signal | undefined): Promise<T> {
     const earlier = this.#last
@@ -78,7 +86,8 @@ export class Witness {
       try {
         own = this.#idle.pop() ?? (await this.#create())
       } catch (error) {
-        // A removal frees the memory or quota that the witness lacks.
+        // Delete without a witness, because the delete frees the memory or quota that a witness
+        // would need.
         if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
           return await this.#removeUnwitnessed(operation.path, retry)
         }
@@ -93,7 +102,10 @@ export class Witness {
     return await result
   }
 
-  /** After a lost answer, nothing shows which client has deleted a znode that is gone. */
+  /**
+   * Deletes a znode without a witness. If the answer is lost and the znode is gone, it is unknown
+   * which client deleted it.
+   */
   async #removeUnwitnessed(path: string, retry: Retry): Promise<boolean> {
     const zk = this.#zk
     try {
@@ -111,7 +123,7 @@ export class Witness {
   }
 
   async #write(own: Own, operation: WriteOp<unknown>, retry: Retry): Promise<boolean> {
-    // The znode of an earlier session may go at any moment, and with it the proof.
+    // A witness of an earlier session is useless, because it may disappear at any moment.
     if (own.session !== this.#zk.session?.id) return false
     let isUsable = true
     try {
@@ -164,7 +176,8 @@ export class Witness {
       this.#nextName = undefined
       return { path, session: this.#zk.session?.id, version: 0 }
     }
-    // Not below the recipe's znode, where Curator takes it for a foreign item, if it can be avoided.
+    // Avoid creating the witness below the recipe's znode, where Curator would mistake it for an
+    // item.
     return (await unless('noAuth', createIn(WITNESSES_PATH))) ?? (await createIn(this.#home))
   }
 }

@@ -1,4 +1,7 @@
-/** Deletes a subtree: it checks the permissions first, and says what is gone after a failure. */
+/**
+ * Deletes a subtree: it checks the permissions first, and reports what it has already deleted if it
+ * fails.
+ */
 
 import { shownName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
@@ -17,7 +20,7 @@ import { BATCH_BYTES, batchesOf, failureOf, mapMany, unlessGone } from './reques
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
-/** Retries, because other clients may change the subtree meanwhile. */
+/** How often a delete is attempted, because other clients may change the subtree meanwhile. */
 const ATTEMPTS = 5
 const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
 /** ACLs that were tried are remembered up to this total length. */
@@ -66,8 +69,9 @@ async function readFamily(
 }
 
 /**
- * The ACL of the parent decides. One child is tried for each ACL, because only the server knows
- * super users, `skipACL` and the rules of each scheme.
+ * Returns a function that says whether to test the delete permission under a parent with this ACL.
+ * One child is tested for each ACL, because only the server knows super users, `skipACL` and the
+ * rules of each scheme.
  */
 function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
   const tried = new Set<string>()
@@ -76,7 +80,7 @@ function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
     if (isOpenFor(acl, Perms.delete)) return false
     const key = JSON.stringify(acl)
     if (tried.has(key)) return false
-    // Different lists look the same while their hashes are hidden.
+    // Don't remember an ACL with hidden hashes, because different ACLs would look the same.
     if (!acl.some(isHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
     return true
   }
@@ -84,7 +88,9 @@ function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
 
 interface Deleting {
   readonly batchSize?: number
-  /** Gets the number of znodes before the first is deleted. It rejects to keep them. */
+  /**
+   * Called with the number of znodes before anything is deleted. If it rejects, nothing is deleted.
+   */
   readonly confirm?: (count: number) => Promise<void>
 }
 
@@ -169,7 +175,10 @@ class DeleteBatch {
     }
   }
 
-  /** Other clients have changed the subtree. False if the znode has a new child. */
+  /**
+   * Deletes a single znode, after a batch has failed because the subtree changed. Returns false if
+   * the znode has a new child.
+   */
   async #deleteOne(path: string): Promise<boolean> {
     try {
       await this.#zk.delete(path)
@@ -182,7 +191,7 @@ class DeleteBatch {
   }
 }
 
-/** An upper bound for one delete in a multi. */
+/** An upper bound for the size of one delete in a multi. */
 function requestBytes({ chroot }: ZkClient, path: string): number {
   return 3 * (chroot.length + path.length) + 20
 }

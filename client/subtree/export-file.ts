@@ -6,12 +6,12 @@ import { type AclJson, aclJson, type DataJson, dataJson } from './znode-json.ts'
 
 export const FORMAT = 'zk-export-1'
 
-/** All that a copy keeps of a znode. */
+/** The properties of a znode that an export or copy preserves. */
 export interface Znode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
   readonly path: string
   readonly data: Uint8Array | null
   readonly acl: readonly AclEntry[]
-  /** The number that its next sequential child gets. Undefined: 0, or not known. */
+  /** The number that its next sequential child gets. It is undefined if it is 0 or unknown. */
   readonly sequence?: number | undefined
   readonly quota?: QuotaLimits | undefined
 }
@@ -20,7 +20,7 @@ export interface ZnodeJson extends DataJson, Omit<Znode, 'data' | 'acl'> {
   readonly acl: readonly AclJson[]
 }
 
-/** `path` relative to `top`. '/' is the top itself. */
+/** Returns `path` relative to `top`. The top itself becomes '/'. */
 export function belowTop(path: string, top: string): string {
   return top === '/' ? path : path.slice(top.length) || '/'
 }
@@ -35,7 +35,8 @@ type Batches = AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
 
 /**
  * Yields the text of the file in parts. Each znode has one line, so that files can be compared and
- * searched by line. The first part comes with the first znode: a failure before it prints nothing.
+ * searched by line. Nothing is yielded before the first znode has been read, so an early failure
+ * prints nothing.
  */
 export async function* printExport(top: string, batches: Batches): AsyncGenerator<string> {
   let before = `{\n  "format": "${FORMAT}",\n  "path": ${JSON.stringify(top)},\n  "znodes": [\n`

@@ -1,4 +1,4 @@
-/** What long work on a subtree reports to its user: progress, skipped znodes and failures. */
+/** How a long operation on a subtree reports progress, skipped znodes and failures to its user. */
 
 import { messageOf } from '../../lib/base/error-message.ts'
 import type { ZkClient } from '../client.ts'
@@ -6,26 +6,32 @@ import { hasCode } from '../persist.ts'
 import { unlessGone } from './requests.ts'
 
 /**
- * `what` happens to `done` of `total` znodes. It throws after the user has stopped the command, so
- * long work calls it between its requests.
+ * Reports that `done` of `total` znodes have been processed, with `what` naming the action. It
+ * throws if the user has stopped the command, so call it between requests.
  */
 export type Progress = (what: string, done: number, total: number | undefined) => void
 
-/** The environment of work on many znodes. */
+/** The client and the callbacks of an operation on many znodes. */
 export interface Job {
   readonly zk: ZkClient
   /** Prints a message for the user, separate from the result. */
   readonly note: (line: string) => void
-  /** Shows how far the command is, on a terminal. */
+  /** Shows the command's progress on a terminal. */
   readonly progress: Progress
   /** Warns that a znode is left out for lack of a permission. That changes the exit code. */
   readonly skip: (path: string, reason?: string) => void
 }
 
-/** Without `skip`, a walk fails at a znode that the user may not read. */
+/**
+ * The part of a job that a walk needs. Without `skip`, the walk fails at a znode that the user may
+ * not read.
+ */
 export type Walk = Pick<Job, 'zk'> & Partial<Pick<Job, 'progress' | 'skip'>>
 
-/** Undefined if the znode was deleted, or if it is skipped because the user lacks a permission. */
+/**
+ * Waits for a request. Returns undefined if the znode was deleted, or is skipped because the user
+ * lacks a permission.
+ */
 export async function unlessSkipped<T>(
   { skip }: Walk,
   path: string,
@@ -52,7 +58,10 @@ export class SubtreeError extends Error {
   }
 }
 
-/** `cause` has ended the work. `outcome` says what was done until then. */
+/**
+ * The error of an operation that stopped halfway. `cause` is the failure, and `outcome` says what
+ * was done until then.
+ */
 export class UnfinishedError extends SubtreeError {
   readonly outcome: string
 

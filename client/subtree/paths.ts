@@ -12,7 +12,7 @@ export interface Branch {
 }
 
 interface Reading {
-  /** Set on every znode. */
+  /** A watch to set on every znode. */
   readonly watch?: Watcher | undefined
   readonly depth?: number | undefined
 }
@@ -44,7 +44,7 @@ export async function readSubtree(
   return top
 }
 
-/** Parents before their children. */
+/** Returns all paths, with parents before their children. */
 export function pathsOf(top: Branch): readonly string[] {
   const branches = [top]
   // The list grows during the loop.

@@ -1,4 +1,4 @@
-/** Reads all that a copy needs of a subtree. */
+/** Reads the data, ACLs and quotas of a subtree, for exports and copies. */
 
 import { shownName } from '../../lib/base/shown.ts'
 import { orLostAcl } from '../../lib/wire/lost-acl.ts'
@@ -106,7 +106,10 @@ export function isCopied(path: string, top: string): boolean {
   return isWithin(top, SYSTEM_PATH) || !isWithin(path, SYSTEM_PATH)
 }
 
-/** Servers replace the hashes of digest users for clients that may not change the ACL. */
+/**
+ * Whether the server has hidden the hash of a digest user, which it does for clients that may not
+ * change the ACL.
+ */
 export function isHidden({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && id.endsWith(':x')
 }

@@ -1,4 +1,4 @@
-/** Requests for many znodes, which other clients may change meanwhile. */
+/** Helpers for sending requests about many znodes, which other clients may change meanwhile. */
 
 import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
@@ -43,8 +43,8 @@ export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined>
 }
 
 /**
- * Why the server would refuse a write; undefined if it would not. It is never executed: the same
- * transaction deletes one znode twice.
+ * Tests a write without applying it, and returns why the server would refuse it, if at all. The
+ * transaction always fails, because it also deletes one znode twice.
  */
 export async function failureOf(
   zk: ZkClient,

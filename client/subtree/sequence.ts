@@ -5,14 +5,17 @@ import { childOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
 
-/** The counter counts creates. `cversion` also counts deletes. */
+/**
+ * Computes the counter from a stat. The counter counts only creates, while `cversion` also counts
+ * deletes.
+ */
 export function sequenceOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2
 }
 
 /**
- * The least counter that a child's name proves, for files without counters. Larger numbers are
- * more often times or ids.
+ * Returns the lowest counter that is consistent with a child's name, for exports without counters.
+ * Very large numbers are ignored, because they are more likely timestamps or ids.
  */
 export function sequenceAfter(path: string): number {
   const digits = /000\d{7}$/.exec(path.slice(-10))?.[0]
@@ -28,8 +31,8 @@ const STEPS_AT_ONCE = 1000
 const REQUEST_BYTES = 400_000
 
 /**
- * No request sets the counter. So this creates and deletes a child, within transactions that leave
- * none. It may be repeated after a failure.
+ * Raises the counter of a znode. No request can set it, so this function creates and deletes a
+ * child repeatedly, always within one transaction. It is safe to repeat after a failure.
  */
 export async function raiseSequence(
   zk: ZkClient,

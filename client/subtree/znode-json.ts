@@ -7,7 +7,7 @@ import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.
 import type { AclEntry } from '../znodes.ts'
 
 export interface DataJson {
-  /** Servers distinguish null from empty data. */
+  /** The data as text. Null and empty data are different values on the server. */
   readonly data?: string | null | undefined
   readonly base64?: string | undefined
 }

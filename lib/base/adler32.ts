@@ -4,12 +4,14 @@
 export const ADLER_START = 1
 
 const BASE = 65_521
-/** After this many bytes both sums are still below 2^30. Then the modulo is due. */
+/** How many bytes are summed before the modulo is taken. Both sums stay below 2^30 that long. */
 const RUN_BYTES = 2048
 const STEP_BYTES = 16
-/** Selects two bytes of a word, each in a lane of 16 bits. */
+/** A mask that selects two bytes of a word, each in its own 16-bit lane. */
 const LANES = 0xff00ff
-/** For fewer bytes, creating a view costs more than it saves. */
+/**
+ * The size from which a DataView pays off. For fewer bytes, creating one costs more than it saves.
+ */
 const VIEW_FROM_BYTES = 64
 
 /**
@@ -29,7 +31,7 @@ export function adler32(
   return byBytes(byWords(before, words, start, wordsEnd), bytes, wordsEnd, end)
 }
 
-/** At most VIEW_FROM_BYTES bytes: the sums stay small integers. */
+/** Sums byte by byte. It gets at most VIEW_FROM_BYTES bytes, so the sums stay small integers. */
 function byBytes(before: number, bytes: Uint8Array, start: number, end: number): number {
   let a = before & 0xffff
   let b = before >>> 16

@@ -1,4 +1,4 @@
-/** Numbers for people to read. */
+/** Formats numbers, sizes and durations for people. */
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
@@ -21,13 +21,13 @@ const TIMES = [
   ['minutes', 60_000],
 ] as const
 
-/** In the largest unit of which there are at least two. */
+/** Formats a time in the largest unit of which there are at least two. */
 export function shownTime(ms: number): string {
   const [unit, unitMs] = TIMES.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1000]
   return `${shownCount(Math.max(2, ms / unitMs))} ${unit}`
 }
 
-/** For a table, in up to two units. */
+/** Formats a duration for a table, using at most two units. */
 export function shownDuration(ms: number | null): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)

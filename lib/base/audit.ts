@@ -13,7 +13,7 @@ export type AuditOperation =
 
 type AuditResult = 'success' | 'failure' | 'invoked'
 
-/** Fields without a value are left out of the line. */
+/** One entry of the audit log. Fields without a value are left out of the line. */
 export interface AuditEvent {
   readonly session?: bigint | undefined
   /** The user names of all ids of the connection, or the user of the process. */
@@ -21,7 +21,7 @@ export interface AuditEvent {
   readonly ip?: string | undefined
   readonly operation: AuditOperation
   readonly znode?: string | undefined
-  /** `persistent`, `ephemeral_sequential`, `container` … */
+  /** The kind of znode, such as `persistent`, `ephemeral_sequential` or `container`. */
   readonly znodeType?: string | undefined
   /** `scheme:id:cdrwa` entries, joined by commas. */
   readonly acl?: string | undefined

@@ -1,6 +1,6 @@
 /** Exponential backoff. Callers add the jitter that they need. */
 
-/** `firstMs`, doubled for each earlier retry, up to `maxMs`. */
+/** Returns `firstMs`, doubled for each earlier retry, but at most `maxMs`. */
 export function backoffMs(firstMs: number, maxMs: number, retries: number): number {
   return Math.min(firstMs * 2 ** retries, maxMs)
 }

@@ -1,4 +1,4 @@
-/** The fields that are not undefined, for objects in which absent fields must be left out. */
+/** Returns a copy of an object without its undefined fields. */
 export function defined<T extends object>(
   fields: T,
 ): { [K in keyof T]?: Exclude<T[K], undefined> } {

@@ -1,4 +1,6 @@
-/** An invariant was violated. The member stops instead of continuing with a wrong state. */
+/**
+ * Thrown when an invariant is violated. The member stops instead of continuing with a wrong state.
+ */
 export class InvariantError extends Error {
   readonly facts: object | undefined
 

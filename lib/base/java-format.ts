@@ -3,8 +3,8 @@
  */
 
 /**
- * `Double.toString`: at least one digit after the point, scientific form from 1.0E7 and below
- * 0.001 (`0.0`, `1.3847552E7`, `NaN`).
+ * Formats a number like Java's `Double.toString`, with at least one digit after the point, and in
+ * scientific notation from 1.0E7 and below 0.001 (`0.0`, `1.3847552E7`, `NaN`).
  */
 export function javaDouble(value: number): string {
   if (Number.isNaN(value)) return 'NaN'
@@ -22,7 +22,7 @@ export function javaDouble(value: number): string {
 }
 
 /**
- * Averages have up to four decimals, and halves are rounded to even: `1.0455`, `14.5`, `0.0`. The
+ * Rounds an average to four decimals, with halves rounded to even: `1.0455`, `14.5`, `0.0`. The
  * result is a number, to be printed by `javaDouble`.
  */
 export function fourDecimals(value: number): number {
@@ -34,7 +34,7 @@ export function fourDecimals(value: number): number {
   return Math.round(scaled) / 10_000
 }
 
-/** `Date.toString` in UTC: `Sun Nov 22 12:23:23 UTC 2026`. */
+/** Formats a time like Java's `Date.toString` in UTC: `Sun Nov 22 12:23:23 UTC 2026`. */
 export function javaDate(wallMs: number): string {
   // ECMAScript specifies this form: `Sun, 22 Nov 2026 12:23:23 GMT`.
   const [weekday, day, month, year, time] = new Date(wallMs).toUTCString().split(/,? /)
@@ -42,8 +42,8 @@ export function javaDate(wallMs: number): string {
 }
 
 /**
- * `Inet6Address` prints eight groups without leading zeros and without `::`; IPv4 is unchanged.
- * Anything else is returned unchanged.
+ * Formats an IPv6 address like Java's `Inet6Address`, as eight groups without leading zeros and
+ * without `::`. Any other text is returned unchanged.
  */
 export function expandedAddress(address: string): string {
   if (!address.includes(':')) return address
@@ -60,13 +60,14 @@ export function expandedAddress(address: string): string {
 }
 
 /**
- * `InetSocketAddress.toString` of a numeric address: `/127.0.0.1:2181`, `/[0:0:0:0:0:0:0:1]:2181`.
+ * Formats an address like Java's `InetSocketAddress.toString`: `/127.0.0.1:2181`,
+ * `/[0:0:0:0:0:0:0:1]:2181`.
  */
 export function javaSocketAddress(address: string, port: number): string {
   return `/${hostAndPort(address, port)}`
 }
 
-/** The form in JSON: without the slash. */
+/** Formats an address for JSON answers, which leave out the leading slash. */
 export function hostAndPort(address: string, port: number): string {
   const plain = expandedAddress(address)
   return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`

@@ -1,6 +1,8 @@
-/** The largest of any number of items, in the memory of a few. */
+/** Keeps only the few largest of any number of items, so that memory use stays small. */
 export class Largest<T> {
-  /** Largest first; of equal ones, the earlier first. */
+  /**
+   * The items kept so far, largest first. Equal items stay in the order in which they were added.
+   */
   readonly items: T[] = []
   readonly #count: number
   readonly #sizeOf: (item: T) => number

@@ -29,7 +29,10 @@ interface LogOptions {
   readonly facts: Facts
 }
 
-/** Keys that every JSON line has. A fact with the same name gets an underscore. */
+/**
+ * Keys that every JSON line has. A field of an event with the same name is renamed with an
+ * underscore.
+ */
 const RESERVED: ReadonlySet<string> = new Set(['ts', 'level', 'event'])
 
 export class LineLog implements Log {
@@ -68,7 +71,7 @@ export class LineLog implements Log {
     if (this.#rank <= 4) this.#write('error', event, facts)
   }
 
-  /** Writes a line at any level. */
+  /** Writes a line regardless of the configured level. */
   always(level: LogLevel, event: string, facts: Facts): void {
     this.#write(level, event, facts)
   }

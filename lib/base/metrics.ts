@@ -10,24 +10,25 @@ import { METRIC_KINDS, type MetricKind } from './metric-names.ts'
 type MetricName = keyof typeof METRIC_KINDS
 
 /**
- * Further keys share the key `OVERFLOW_KEY`. Clients choose the namespaces, and a million top-level
- * znodes must not create a million summaries.
+ * The most keys that a set may have. Further keys are counted under `OVERFLOW_KEY`. Clients choose
+ * the namespaces, and a million top-level znodes must not create a million summaries.
  */
 export const KEYS_PER_SET_MAX = 1000
 /**
- * Longer keys share it too. A key can be as long as a request, and `mntr` prints it in many lines.
+ * Longer keys are also counted under `OVERFLOW_KEY`. A key can be as long as a request, and `mntr`
+ * prints it in many lines.
  */
 export const KEY_LENGTH_MAX = 256
 export const OVERFLOW_KEY = '_other'
 
-/** The key for `name` in a set that has the keys `known`. */
+/** Returns the key under which `name` is counted in a set that already has the keys `known`. */
 export function keyBeside(known: ReadonlyMap<string, unknown>, name: string): string {
   if (known.has(name)) return name
   const hasSpace = known.size < KEYS_PER_SET_MAX && name.length <= KEY_LENGTH_MAX
   return hasSpace ? name : OVERFLOW_KEY
 }
 
-/** Never decreases: `counter.value++` or `counter.value += n`. */
+/** A metric that never decreases. Update it with `counter.value++` or `counter.value += n`. */
 export class Counter {
   readonly name: string
   value = 0
@@ -44,7 +45,7 @@ export class Counter {
 /** The value of a gauge; undefined means "does not apply here" and is not printed. */
 type GaugeValue = number | bigint | undefined
 
-/** Read on request; without a reader it is not printed. */
+/** A metric whose value is read on demand. It is printed only if `read` is set. */
 export class Gauge {
   readonly name: string
   read: (() => GaugeValue) | undefined = undefined
@@ -54,7 +55,7 @@ export class Gauge {
   }
 }
 
-/** A gauge per key, all keys read at once. */
+/** A set of gauges with different keys, which are all read in one call. */
 export class GaugeSet {
   readonly name: string
   read: (() => ReadonlyMap<string, number | bigint>) | undefined = undefined
@@ -64,7 +65,9 @@ export class GaugeSet {
   }
 }
 
-/** Smaller values have their own bucket. Each octave above is divided into SUB_BUCKETS. */
+/**
+ * Values below this have a bucket each. Above it, each power of two is divided into SUB_BUCKETS.
+ */
 const EXACT_BELOW = 32
 const SUB_BUCKETS = 16
 /** 2^31 - 1. Larger observations count as this value in quantiles, but not in min, max and sum. */
@@ -131,7 +134,7 @@ export class Summary {
     return this.count === 0 ? 0 : this.sum / this.count
   }
 
-  /** The value at or below which the share `q` (0..1) of the observations lies; 0 without any. */
+  /** Returns the quantile `q` (0 to 1) of the observations, or 0 if there are none. */
   quantile(q: number): number {
     const value = quantileOf(this.#buckets, undefined, q)
     return value === undefined ? 0 : Math.min(Math.max(value, this.#min), this.#max)
@@ -144,7 +147,8 @@ export class Summary {
   }
 
   /**
-   * The observations since `earlier`: values, as exact as quantiles, and how often each occurred.
+   * Yields the values observed since `earlier`, each with its count. The values are as precise as
+   * quantiles.
    */
   *since(earlier: SummaryMark | undefined): Generator<readonly [value: number, count: number]> {
     for (const [bucket, now] of this.#buckets.entries()) {
@@ -153,7 +157,10 @@ export class Summary {
     }
   }
 
-  /** A copy for a later `quantileSince`. A reset in between makes it invalid. */
+  /**
+   * Copies the current distribution for a later `quantileSince`. A reset in between makes the copy
+   * invalid.
+   */
   mark(): SummaryMark {
     return this.#buckets.slice()
   }
@@ -193,7 +200,8 @@ function quantileOf(
 }
 
 /**
- * One metric per key, created at its first use. Code with a constant key keeps the result of `of`.
+ * One metric per key, created at its first use. Code that always uses the same key should keep the
+ * result of `of`.
  */
 class KeyedSet<T extends { reset(): void }> {
   readonly name: string
@@ -252,13 +260,13 @@ interface ByKind {
   readonly advancedSet: SummarySet
 }
 
-/** Every metric as a field of its exact name, and the list of all. */
+/** All metrics of a member, each as a field with the metric's name, and also as a list. */
 export type Metrics = {
   readonly [N in MetricName]: ByKind[(typeof METRIC_KINDS)[N]]
 } & {
-  /** In the order in which they are printed. */
+  /** All metrics, in the order in which they are printed. */
   readonly all: readonly Metric[]
-  /** What `srst` does with the default provider: resets everything except gauges. */
+  /** Resets everything except gauges, as `srst` does with the default provider. */
   readonly resetAll: () => void
 }
 

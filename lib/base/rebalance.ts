@@ -9,12 +9,17 @@ export interface MemberClients {
   readonly connections: number
 }
 
-/** The arguments of `shed_connections`. Apache and releases before 0.3.0 read only the first. */
+/**
+ * The arguments of `shed_connections`. Apache and releases before 0.3.0 read only the percentage.
+ */
 export interface ShedRequest {
   readonly percentage: number
-  /** Sessions that own ephemeral znodes stay, and the percentage applies to the others. */
+  /**
+   * If true, sessions that own ephemeral znodes stay connected, and the percentage applies to the
+   * others.
+   */
   readonly exemptsOwners?: boolean
-  /** The member fails its readiness probe for this time, but goes on serving. */
+  /** The member fails its readiness probe for this time, but keeps serving. */
   readonly unreadySeconds?: number
 }
 
@@ -28,7 +33,7 @@ export function shedBody(request: ShedRequest): Readonly<Record<string, unknown>
 export interface Shed {
   readonly id: number
   readonly percentage: number
-  /** About this many connections end. */
+  /** The approximate number of connections that the call closes. */
   readonly connections: number
 }
 
@@ -38,11 +43,11 @@ export interface Progress {
   /** The connections of all members before the last round, and how many it was to close. */
   readonly total: number
   readonly shed: number
-  /** How often the planner has waited for those clients. */
+  /** How many rounds the planner has waited for the disconnected clients to return. */
   readonly waits: number
   /** The members that should gain clients. */
   readonly receivers?: readonly number[]
-  /** How many clients they lacked when the effect was last checked, and the closes since then. */
+  /** How many clients the receivers lacked when the effect was last checked. */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
 }
@@ -60,7 +65,10 @@ export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
 
 export const EXEMPT_TEXT = 'Sessions that own ephemeral znodes are exempt, and are not counted.'
 
-/** Without `sheds`, the caller only waits and counts again. */
+/**
+ * The planner's decision for one round. If it has no `sheds`, the caller only waits and counts
+ * again.
+ */
 export type Decision =
   | { readonly outcome: Outcome }
   | { readonly sheds: readonly Shed[]; readonly progress: Progress }
@@ -68,37 +76,46 @@ export type Decision =
 /** The pause before the next count. Apache's Java client waits up to 2 s before it reconnects. */
 export const ROUND_PAUSE_MS = 3000
 
-/** A member may have this multiple of the mean. Closer to it, most closes would have no effect. */
+/**
+ * The multiple of the mean that a member may have. Closer to the mean, most closed connections
+ * would change nothing.
+ */
 const TOLERATED = 1.2
-/** A round aims below the limit, because some clients return. */
+/**
+ * The multiple of the mean that a round aims at. It is below the limit, because some clients return
+ * to the same member.
+ */
 const AIMED = 1.12
-/** The same two bounds for a member with too few clients. */
+/** The tolerated and the targeted multiple of the mean for a member with too few clients. */
 const TOLERATED_LOW = 0.75
 const AIMED_LOW = 0.8
-/** If this many clients should have reached the emptier members and none has, it is not chance. */
+/**
+ * If this many clients should have moved to the emptier members and none has, the clients evidently
+ * can't move.
+ */
 const CHECK_ARRIVALS = 8
 /** Limits for one member in one round. */
 const ROUND_PERCENTAGE_MAX = 20
 export const ROUND_CONNECTIONS_MAX = 500
 const ROUNDS_MAX = 40
 const WAITS_MAX = 4
-/** This part of all clients may end between two counts for reasons of their own. */
+/** The share of all clients that may disconnect on their own between two counts. */
 const TURNOVER = 0.02
-/** A smaller difference between two members is no load worth a warning. */
+/** A difference of fewer connections between two members isn't worth a warning. */
 const NOTABLE_CONNECTIONS = 25
 
 export interface Spread {
   readonly total: number
   readonly mean: number
-  /** A member with more connections sheds some. */
+  /** A member with more connections than this must shed some. */
   readonly limit: number
-  /** If a member has fewer connections, all members above the mean shed some. */
+  /** If a member has fewer connections than this, all members above the mean shed some. */
   readonly floor: number
   /** This many clients must move until no member is above the mean. */
   readonly surplus: number
 }
 
-/** The figures of members that serve the same clients. */
+/** Computes how evenly clients are spread over members that serve the same clients. */
 export function spreadOf(members: readonly MemberClients[]): Spread {
   const total = sumOf(members)
   const mean = total / Math.max(1, members.length)
@@ -109,7 +126,10 @@ export function spreadOf(members: readonly MemberClients[]): Spread {
   return { total, mean, limit, floor, surplus }
 }
 
-/** Call it again after ROUND_PAUSE_MS, with new counts of the same members, until it ends. */
+/**
+ * Plans one round. Call it again after ROUND_PAUSE_MS, with new counts of the same members, until
+ * it reports the end.
+ */
 export function planRound(members: readonly MemberClients[], before?: Progress): Decision {
   const { total, mean, floor } = spreadOf(members)
   if (before !== undefined && total < before.total) {
@@ -126,14 +146,14 @@ export function planRound(members: readonly MemberClients[], before?: Progress):
   const lack = (group: readonly MemberClients[]): number =>
     Math.max(0, Math.round(group.length * mean - sumOf(group)))
   const watched = members.filter(({ id }) => receivers.includes(id))
-  // Clients that choose among N members at random reach each of them once in N closes.
+  // A client that chooses among N members at random reaches a given one with probability 1/N.
   const expected = (shedSinceCheck * watched.length) / members.length
   const isCheckDue = expected >= CHECK_ARRIVALS
   const needed = Math.floor(Math.min(expected / 5, Math.max(1, checkedSurplus / 5)))
   if (isCheckDue && checkedSurplus - lack(watched) < needed) return { outcome: 'NoEffect' }
   const bound = members.some(each => each.connections < floor) ? floor : mean
   const emptier = members.filter(each => each.connections < bound)
-  // The first round is only as large as the check needs, in case clients cannot move at all.
+  // Keep the first round just large enough to show whether clients can move at all.
   const trial = Math.max((CHECK_ARRIVALS * members.length) / emptier.length, total * TURNOVER)
   const wanted = [...closes.values()].reduce((sum, count) => sum + count)
   const scale = rounds === 0 ? Math.min(1, trial / wanted) : 1
@@ -178,7 +198,7 @@ function shedOf({ id, connections }: MemberClients, count: number): Shed {
   return { id, percentage, connections: Math.round((connections * percentage) / 100) }
 }
 
-/** A sentence about an imbalance that is worth moving clients for. Undefined: there is none. */
+/** Describes an imbalance that is worth moving clients for. Returns undefined if there is none. */
 export function imbalanceText(members: readonly MemberClients[]): string | undefined {
   const sorted = [...members].sort((a, b) => b.connections - a.connections)
   const [most, least] = [sorted[0], sorted.at(-1)]

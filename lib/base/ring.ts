@@ -1,6 +1,6 @@
 /**
- * A queue in one circular array: no shifting, and no allocation while it does not grow. The owner
- * limits what goes in.
+ * A queue in a circular array, which allocates only when it grows. It has no size limit, so its
+ * owner must enforce one.
  */
 export class Ring<T> {
   #slots: (T | undefined)[] = []

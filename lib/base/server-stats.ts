@@ -1,4 +1,7 @@
-/** Smallest, largest and latest size of a message. -1 before the first one, as in Apache. */
+/**
+ * Smallest, largest and latest size of a message. All are -1 before the first message, as in
+ * Apache.
+ */
 export class SizeStats {
   lastBytes = -1
   minBytes = -1
@@ -35,7 +38,10 @@ export class ServerStats {
   readonly clientResponse: SizeStats = new SizeStats()
   readonly proposal: SizeStats = new SizeStats()
 
-  /** From the arrival of a request to its reply; fractions are dropped as Apache's clock does. */
+  /**
+   * Records the time from the arrival of a request to its reply. Fractions are dropped, as in
+   * Apache.
+   */
   observeLatency(latencyMs: number): void {
     const whole = latencyMs > 0 ? Math.floor(latencyMs) : 0
     if (this.latencyCount === 0 || whole < this.latencyMinMs) this.latencyMinMs = whole
@@ -44,7 +50,7 @@ export class ServerStats {
     this.latencyTotalMs += whole
   }
 
-  /** A client without TLS, on this machine or elsewhere. */
+  /** Counts a client that connected without TLS, from this machine or another one. */
   countPlaintext(isLocal: boolean): void {
     if (isLocal) this.nonMtlsLocalConnectionCount++
     else this.nonMtlsRemoteConnectionCount++
@@ -54,7 +60,7 @@ export class ServerStats {
     return this.latencyCount === 0 ? 0 : this.latencyTotalMs / this.latencyCount
   }
 
-  /** `srst`: packets, latencies, sizes and counts start again. */
+  /** Implements `srst`, which resets packets, latencies, sizes and counts. */
   reset(): void {
     this.packetsReceived = 0
     this.packetsSent = 0

@@ -9,17 +9,17 @@ const LINE = /[\t\n]/g
 
 const NAMES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r' }
 
-/** For values, which may have several lines. */
+/** Escapes a value, which may have several lines. */
 export function shownText(text: string): string {
   return text.replaceAll(/\r\n/g, '\n').replace(ACTIVE, codeOf)
 }
 
-/** For names, which must stay on one line. */
+/** Escapes a name, which must stay on one line. */
 export function shownName(name: string): string {
   return name.replace(ACTIVE, codeOf).replace(LINE, codeOf)
 }
 
-/** For JSON, which already escapes some control characters. */
+/** Formats JSON, and escapes the control characters that `JSON.stringify` leaves. */
 export function shownJson(value: unknown, indent: number = 2): string {
   const json = JSON.stringify(value, undefined, indent)
   return json.replace(ACTIVE, sign => `\\u${hexOf(sign, 4)}`)

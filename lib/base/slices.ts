@@ -1,7 +1,7 @@
 /** Creates long texts in slices, so that other work continues in between. */
 import type { Clock, Timers } from './ports.ts'
 
-/** Limits of a round, shared by all texts. */
+/** The limits for one round of work, which all texts share. */
 export const ROUND_MS = 4
 export const ROUND_LENGTH: number = 256 << 10
 const PIECES_PER_CLOCK_READ = 8
@@ -9,8 +9,8 @@ const PIECES_PER_CLOCK_READ = 8
 const PAUSE_MS = 1
 
 /**
- * A text in pieces, each of which takes much less than a millisecond. Code that searches for long
- * before it has text must yield empty pieces meanwhile.
+ * A text in pieces, each of which takes much less than a millisecond. Code that works for a long
+ * time without producing text must yield empty pieces meanwhile.
  */
 export type Pieces = Iterable<string>
 
@@ -41,11 +41,11 @@ export class Slices {
     this.#work()
   }
 
-  /** The part of a text for which this round has time. */
+  /** Takes as many pieces of a text as the rest of this round allows. */
   take(pieces: Iterator<string>): Slice {
     let text = ''
     for (let i = 0; this.#length < ROUND_LENGTH; i++) {
-      // Reading the clock takes as long as a short piece.
+      // Read the clock only now and then, because that takes as long as producing a short piece.
       if (i % PIECES_PER_CLOCK_READ === 0 && this.#isRoundOver) break
       const { done, value } = pieces.next()
       if (done === true) return { text, isLast: true }

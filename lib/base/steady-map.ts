@@ -1,6 +1,6 @@
 import { Ring } from './ring.ts'
 
-/** This many deleted keys keep their place. */
+/** The number of deleted keys that keep their entry in the table. */
 const TOMBSTONES_MAX = 128
 
 interface Slot<V> {

@@ -1,7 +1,7 @@
 import type { Clock, Log, LogValue } from './ports.ts'
 
 const PERIOD_MS = 60_000
-/** An attacker can cause any number of different warnings. */
+/** The limit for different warnings, because an attacker can cause any number of them. */
 const WARNINGS_MAX = 100
 
 /**
@@ -19,7 +19,10 @@ export class WarningLimiter {
     this.#clock = clock
   }
 
-  /** `cause`: warnings with the same one count as equal, even if their other facts differ. */
+  /**
+   * Logs a warning unless it is a repeat. Warnings with the same `cause` count as equal, even if
+   * their other facts differ.
+   */
   warn(event: string, facts: Readonly<Record<string, LogValue>>, cause?: string): void {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#sinceMs >= PERIOD_MS) {

@@ -4,7 +4,10 @@
  * number is only a hint outside the ticket's ciphertext, so changing it weakens no check.
  */
 
-/** DER tags from a first token (RFC 4121, 4.1) to `ticket.enc-part.kvno` (RFC 4120, 5.5.1). */
+/**
+ * The DER tags on the path from the first token (RFC 4121, 4.1) to `ticket.enc-part.kvno` (RFC
+ * 4120, 5.5.1).
+ */
 const PATH: readonly number[] = [0x60, 0x6e, 0x30, 0xa3, 0x61, 0x30, 0xa3, 0x30, 0xa1, 0x02]
 
 const LONG_LENGTH = 0x80
@@ -18,7 +21,9 @@ export function withoutKeyVersion(token: Uint8Array): Uint8Array | undefined {
   return part && copy
 }
 
-/** The content of the first element with this tag. The token id 01 00 reads as an empty one. */
+/**
+ * The content of the first element with this tag. The token id 01 00 parses as an empty element.
+ */
 function findElement(bytes: Uint8Array, tag: number): Uint8Array | undefined {
   for (let at = 0; at + 2 <= bytes.length; ) {
     const first = bytes[at + 1]!

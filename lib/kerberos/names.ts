@@ -2,28 +2,30 @@
 
 export interface Principal {
   readonly service: string
-  /** Undefined: the principal has one component, as users have. */
+  /** The host part. It is undefined for a principal with one component, such as a user. */
   readonly host: string | undefined
   readonly realm: string
 }
 
-/** Undefined unless the text is `name@REALM` or `service/host@REALM`. */
+/** Parses `name@REALM` or `service/host@REALM`. Returns undefined for any other text. */
 export function parsePrincipal(text: string): Principal | undefined {
   const [, service, host, realm] = /^([^/@]*)(?:\/([^/@]*))?@([^/@]*)$/.exec(text) ?? []
   return service === undefined || realm === undefined ? undefined : { service, host, realm }
 }
 
-/** Puts the host in lower case in the place of `_HOST` in `service/_HOST[@REALM]`. */
+/** Replaces `_HOST` in `service/_HOST[@REALM]` with the host name in lower case. */
 export function withHost(pattern: string, host: string): string {
   return pattern.replace(/(?<=^[^/]*\/)_HOST(?=@|$)/, () => host.toLowerCase())
 }
 
-/** One rule of `security.auth_to_local`. Returns undefined if it does not fit. */
+/**
+ * One rule of `security.auth_to_local`. Returns undefined if the rule doesn't match the principal.
+ */
 type Rule = (principal: Principal, defaultRealm: string) => string | undefined
 
 export type NameRules = readonly Rule[]
 
-/** Names the part of the rules that cannot be read. */
+/** Thrown for rules that can't be parsed. The message quotes the invalid part. */
 export class RuleError extends Error {}
 
 const FORMAT = /\[(?<count>\d+):(?<format>[^\]]*)\]/.source
@@ -55,7 +57,8 @@ function ruleOf(parts: Readonly<Record<string, string | undefined>>): Rule {
   const { count, format = '', filter = '[^]*', from, to = '', all = '' } = parts
   const whole = new RegExp(`^(?:${patternOf(filter, '').source})$`)
   const replaced = from === undefined ? undefined : patternOf(from, all)
-  // Java writes the whole match as $0, and a literal character behind a backslash.
+  // Translate the replacement. Java writes the whole match as $0, and escapes literal characters
+  // with a backslash.
   const replacement = to.replaceAll(/\\(.)|\$0/g, (_, literal?: string) => {
     return literal === undefined ? '$&' : literal.replace('$', '$$$$')
   })

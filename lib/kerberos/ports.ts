@@ -1,6 +1,6 @@
 /** What SASL needs from a Kerberos library: GSS-API (RFC 2743), reduced to one mechanism. */
 
-/** A call of the library has failed. The message names the cause. */
+/** Thrown when a call to the Kerberos library fails. The message names the cause. */
 export class KerberosError extends Error {
   constructor(message: string) {
     super(message)
@@ -8,7 +8,7 @@ export class KerberosError extends Error {
   }
 }
 
-/** One side of one log-in. No call asks the KDC. Calls throw KerberosError. */
+/** One side of a login. Its methods never contact the KDC, and throw KerberosError on failure. */
 export interface SecurityContext {
   /** Takes the token of the other side. Returns the answer, which is empty if there is none. */
   step(token: Uint8Array): Uint8Array
@@ -23,23 +23,26 @@ export interface SecurityContext {
 
 /** The keys of a service. */
 export interface Acceptor {
-  /** The realm of principals that are written without one; empty: krb5.conf names none. */
+  /** The realm of principals that are written without one, or '' if krb5.conf names none. */
   readonly defaultRealm: string
   begin(): SecurityContext
 }
 
 /** Where a client gets its tickets. Without a keytab, they come from a ticket cache. */
 export interface KerberosLogin {
-  /** Undefined: the principal of the ticket cache, or the first one of the keytab. */
+  /**
+   * The principal to log in as. By default, it is that of the ticket cache, or the first one in the
+   * keytab.
+   */
   readonly principal: string | undefined
   readonly keytab: string | undefined
-  /** Undefined: the user's default cache. */
+  /** The ticket cache to use instead of the user's default one. */
   readonly ticketCache: string | undefined
 }
 
-/** What a service accepts tickets with. */
+/** The keytab and principal with which a service accepts tickets. */
 export interface KerberosService {
-  /** Undefined: every principal of the keytab. */
+  /** If this is undefined, tickets for any principal in the keytab are accepted. */
   readonly principal: string | undefined
   readonly keytab: string
 }

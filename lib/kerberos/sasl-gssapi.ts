@@ -6,13 +6,16 @@ import type { SaslAnswer, SaslSide } from '../wire/digest-md5.ts'
 import { plainUtf8Bytes } from '../wire/utf8.ts'
 import { KerberosError, type SecurityContext } from './ports.ts'
 
-/** Active Directory puts a user's groups into the ticket, up to this size. */
+/**
+ * The size limit of a token. Active Directory puts a user's groups into the ticket, which can make
+ * it this large.
+ */
 export const TOKEN_MAX_BYTES: number = 64 << 10
 
 /** Both sides name their security layers in one byte, and their buffer size in three. */
 const LAYER_BYTES = 4
 const NO_LAYER = 1
-/** Apache's offer. */
+/** The security layer and buffer size that Apache offers. */
 const OFFER: Uint8Array = Uint8Array.of(NO_LAYER, 1, 0, 0)
 const CHOICE: Uint8Array = Uint8Array.of(NO_LAYER, 0, 0, 0)
 
@@ -55,7 +58,7 @@ abstract class GssapiSide implements SaslSide {
   }
 }
 
-/** A user for a principal, or the reason why it has none. */
+/** The user that a principal maps to, or the reason why it is refused. */
 export type Admission = { readonly user: string } | { readonly reason: string }
 
 export class GssapiServer extends GssapiSide {
@@ -77,7 +80,10 @@ export class GssapiServer extends GssapiSide {
     return this.more(this.context.wrap(OFFER), token => this.#finish(token))
   }
 
-  /** The name behind the choice is only the client's claim, so it is ignored. */
+  /**
+   * Checks the client's choice of a security layer. The name that follows the choice is unverified,
+   * so it is ignored.
+   */
   #finish(token: Uint8Array): SaslAnswer {
     const choice = this.context.unwrap(token)
     if (choice.length < LAYER_BYTES || choice[0] !== NO_LAYER) {
@@ -95,13 +101,13 @@ export interface Opening {
   readonly side: SaslSide
   readonly token: Uint8Array
   /**
-   * The server has refused the ticket, perhaps because it has a new key. Returns whether there is a
-   * newer ticket, or one is on its way.
+   * Call this if the server has refused the ticket, perhaps because it has a new key. Returns
+   * whether there is a newer ticket, or one is on its way.
    */
   readonly refused: () => boolean
 }
 
-/** Always asks for mutual authentication. */
+/** The client's side of the exchange. It always asks for mutual authentication. */
 export class GssapiClient extends GssapiSide {
   /** Throws KerberosError. */
   static open(context: SecurityContext, refused: () => boolean): Opening {
@@ -114,7 +120,10 @@ export class GssapiClient extends GssapiSide {
     return this.more(this.context.step(proof), token => this.#choose(token))
   }
 
-  /** Apache's members accept another member only if it claims its own principal. */
+  /**
+   * Chooses the security layer, and adds the client's own principal. Apache's members require that
+   * from other members.
+   */
   #choose(token: Uint8Array): SaslAnswer {
     const offer = this.context.unwrap(token)
     if (offer.length !== LAYER_BYTES || (offer[0]! & NO_LAYER) === 0) {

@@ -2,7 +2,7 @@
 
 export type KubeErrorReason =
   | 'NotFound'
-  /** Another client was faster, or the precondition does not hold. */
+  /** Another client has changed the object first, or a precondition doesn't hold. */
   | 'Conflict'
   | 'Invalid'
   | 'Forbidden'
@@ -22,7 +22,7 @@ export class KubeError extends Error {
   }
 }
 
-/** A PodDisruptionBudget does not allow an eviction now. */
+/** Thrown when a PodDisruptionBudget doesn't currently allow an eviction. */
 export class BudgetError extends KubeError {
   constructor(message: string) {
     super('Unavailable', message)
@@ -62,12 +62,16 @@ const REASONS: Readonly<Record<number, KubeErrorReason>> = {
 }
 
 /**
- * When applied, objects with unknown fields, text instead of numbers or `1Gb` of memory are
- * refused with status 500, as if the API server had failed.
+ * Matches errors about invalid objects. In a server-side apply, objects with unknown fields, text
+ * instead of numbers or `1Gb` of memory are refused with status 500, as if the API server had
+ * failed.
  */
 const MALFORMED = /^failed to (create typed patch|convert new) object/
 
-/** Also with status 500, although it lasts until a user deletes a budget. */
+/**
+ * Matches another permanent error with status 500. It lasts until a user deletes one of the
+ * budgets.
+ */
 const NOT_EVICTABLE = /more than one PodDisruptionBudget/
 
 /** The fields of a Kubernetes `Status` that describe an error. */

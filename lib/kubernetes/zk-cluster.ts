@@ -7,7 +7,10 @@ export const API_VERSION: string = `${GROUP}/${VERSION}`
 export const VOTERS_MAX = 9
 /** Voter N of the StatefulSet has the id N + 1, unless its cluster began with a migration. */
 export const VOTER_ID_OFFSET = 1
-/** After a migration, voters keep the first of these blocks of ids that no old member used. */
+/**
+ * The first ids of the blocks from which voters get their ids in a migration. They use the first
+ * block that no old member is in.
+ */
 export const MIGRATION_FIRST_IDS: readonly number[] = [11, VOTER_ID_OFFSET, 241]
 
 export const PORTS = {

@@ -1,6 +1,6 @@
 /**
- * Reads the answers of an AdminServer, zkcluster's or Apache's. Any field may be absent: Apache and
- * earlier releases have fewer, and so has a member that does not serve.
+ * Reads the answers of an AdminServer, zkcluster's or Apache's. Any field may be absent, because
+ * Apache, earlier releases and members that don't serve all report fewer fields.
  */
 
 import type {
@@ -16,10 +16,10 @@ import { type Mode, parseMode } from './srvr.ts'
 
 export type Answer = Readonly<Record<string, unknown>>
 
-/** Has the names of `Fields`, with values that are not validated yet. */
+/** An object with the field names of `Fields`, whose values haven't been validated yet. */
 type Raw<Fields> = { readonly [Name in keyof Fields | 'error']?: unknown }
 
-/** The answers to the commands of these names. */
+/** A member's answers, by the name of the AdminServer command. */
 export interface AdminAnswers {
   readonly monitor: Answer
   readonly zabState: Answer
@@ -27,7 +27,7 @@ export interface AdminAnswers {
   readonly disk?: Answer
 }
 
-/** Undefined: the member does not serve. */
+/** Returns the member's mode, or undefined if it doesn't serve. */
 export function monitorMode(monitor: Answer): Mode | undefined {
   return parseMode(monitor['server_state'])
 }
@@ -40,18 +40,18 @@ export function monitorP99(monitor: Answer, name: string): number | undefined {
 /** The answer to `zabstate`. */
 export interface ZabState {
   readonly id: PeerId | undefined
-  /** It is in the broadcast phase. */
+  /** True if the member is in the broadcast phase. */
   readonly isServing: boolean
   readonly isVoting: boolean
   readonly lastZxid: string | undefined
   readonly epoch: number | undefined
-  /** Why it stays out of the ensemble. */
+  /** Why the member stays out of the ensemble. */
   readonly refusal: string | undefined
-  /** A recovery has chosen this member, and waits for a quorum. */
+  /** Set while this member, chosen by `zk recover`, waits for a quorum. */
   readonly decision: string | undefined
-  /** What it hears of a second ensemble. */
+  /** Describes a second ensemble that the member has detected. */
   readonly split: string | undefined
-  /** Folders with data that it has set aside. */
+  /** The folders with data that the member has set aside. */
   readonly setAside: readonly string[]
   readonly diskProblem: string | undefined
   readonly memoryProblem: string | undefined
@@ -78,19 +78,19 @@ export interface DisksAnswer {
   readonly id: PeerId | undefined
   readonly isServing: boolean
   readonly isLeader: boolean
-  /** It waits for an administrator's decision between histories. */
+  /** True if the member waits for an administrator to choose between different histories. */
   readonly isConflict: boolean
-  /** A recovery has chosen this member. */
+  /** True if `zk recover` has chosen this member. */
   readonly isChosen: boolean
   readonly split: string | undefined
   readonly setAside: readonly string[]
   readonly voters: readonly PeerId[]
-  /** 0: the disk knows no recovery. */
+  /** The epoch of the last recovery that the disk knows of, or 0 if there was none. */
   readonly epochRecovered: number
-  /** Stands for this state in a `recover` command. */
+  /** A token for the current state, which a `recover` command must present. */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
-  /** The member's own disk, then those that it has heard of. */
+  /** The member's own disk, followed by those that other members have reported to it. */
   readonly disks: readonly ListedDisk[]
 }
 
@@ -100,7 +100,7 @@ interface ListedDisk {
   readonly zxid: string | undefined
   readonly lastWrite: string | undefined
   readonly ensembleId: string
-  /** For `parseReport`. */
+  /** The encoded disk report, which `parseReport` decodes. */
   readonly report: string
 }
 
@@ -150,7 +150,10 @@ export function readObservers(answer: Answer): readonly ConnectedObserver[] {
   })
 }
 
-/** The observers without a server line, by id. Archivers have negative ids, and are no members. */
+/**
+ * The observers without a server line, by id. Archivers have negative ids, and are left out because
+ * they aren't members.
+ */
 export function unlistedObservers(
   connected: readonly ConnectedObserver[],
   listed: readonly { readonly id: PeerId | undefined }[],
@@ -160,18 +163,18 @@ export function unlistedObservers(
     .sort((a, b) => a.id - b.id)
 }
 
-/** Numbers may arrive as text, even as `NaN`. */
+/** Reads a number, which may have arrived as text, even as `NaN`. */
 export function asNumber(value: unknown): number | undefined {
   const number = asText(value) === undefined ? value : Number(value)
   return typeof number === 'number' && Number.isFinite(number) ? number : undefined
 }
 
-/** Empty text counts as absent. */
+/** Reads a string. An empty one counts as absent. */
 export function asText(value: unknown): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined
 }
 
-/** The items that `read` accepts. */
+/** Reads a list, and keeps only the items that `read` accepts. */
 export function asList<T>(value: unknown, read: (item: unknown) => T | undefined): readonly T[] {
   return Array.isArray(value) ? value.map(read).filter(item => item !== undefined) : []
 }

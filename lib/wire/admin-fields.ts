@@ -4,7 +4,7 @@
  */
 import type { PeerId } from './ids.ts'
 
-/** `zabstate`. A member that does not serve omits its id and its position. */
+/** The fields of `zabstate`. A member that does not serve omits its id and its position. */
 export type ZabStateFields = {
   readonly voting: boolean
   readonly zabstate: string
@@ -20,7 +20,7 @@ export type ZabStateFields = {
   readonly refusal?: string
 }
 
-/** Apache's MultipleAddresses. */
+/** An address in the format of Apache's MultipleAddresses. */
 export type AddressFields = Readonly<
   Record<string, boolean | string | null | readonly (string | number)[]>
 >
@@ -34,7 +34,7 @@ export type ProblemFields = {
   memory_trouble?: string
 }
 
-/** `disks`. */
+/** The fields of `disks`. */
 export type DisksFields = {
   readonly myid: PeerId
   readonly is_serving: boolean

@@ -5,12 +5,12 @@ export interface CopyStatus {
   readonly zxid: string
   readonly time: string
   readonly znodes: number
-  /** Compressed. */
+  /** The size after compression. */
   readonly bytes: number
 }
 
 export interface ArchiverStatus {
-  /** Only `Archiving` is healthy. */
+  /** The archiver's state. Every value except `Archiving` indicates a problem. */
   readonly reason:
     | 'Archiving'
     | 'Starting'
@@ -31,12 +31,15 @@ export interface ArchiverStatus {
   readonly lastCopyTime?: string | undefined
   readonly nextCopyTime?: string | undefined
   readonly lastVerificationTime?: string | undefined
-  /** The time before this timeline that no timeline holds. */
+  /** The start of the gap before this timeline, which no timeline covers. */
   readonly gapFrom?: string | undefined
   readonly gapUntil?: string | undefined
-  /** Compressed transactions in memory that the store does not have yet. */
+  /** The compressed size of the transactions that are in memory and not yet in the store. */
   readonly waitingBytes: number
-  /** Copies that were asked for, by the name of the request. Null: not verified yet. */
+  /**
+   * The requested copies, by the name of the request. A value is null until that copy has been
+   * verified.
+   */
   readonly requests: Readonly<Record<string, CopyStatus | null>>
 }
 
@@ -47,7 +50,7 @@ type Gauged = Omit<ArchiverStatus, 'reason' | 'message' | 'waitingBytes' | 'requ
 interface Gauge {
   readonly name: string
   readonly help: string
-  /** Undefined: there is no value. */
+  /** Returns the gauge's value, or undefined if it has none. */
   readonly read: (status: Gauged) => number | undefined
 }
 
@@ -57,7 +60,7 @@ function timeGauge(name: string, field: keyof Gauged, help: string): Gauge {
   return { name: `zkcluster_backup_${name}_timestamp_seconds`, help, read }
 }
 
-/** The archiver exports them itself, and the operator for each ZkCluster. */
+/** The backup metrics. The archiver exports them, and so does the operator for each ZkCluster. */
 export const BACKUP_GAUGES: readonly Gauge[] = [
   {
     name: 'zkcluster_backup_healthy',

@@ -18,7 +18,7 @@ export function encodeBase64(bytes: Uint8Array): string {
   return decodeUtf8(codes, 0, codes.length)
 }
 
-/** The padding is optional. */
+/** Whether a text is valid Base64, with or without padding. */
 export function isBase64(text: string): boolean {
   const length = unpaddedLength(text)
   return !/[^A-Za-z0-9+/]/.test(text.slice(0, length)) && length % 4 !== 1
@@ -39,7 +39,7 @@ export function decodeBase64(text: string): Uint8Array {
   return bytes
 }
 
-/** One character for each byte, like `atob`. */
+/** Decodes Base64 into one character for each byte, like `atob`. */
 export function textOfBase64(text: string): string {
   return Array.from(decodeBase64(text), byte => String.fromCharCode(byte)).join('')
 }

@@ -1,4 +1,7 @@
-/** Small values are parts of a shared array, because a separate array takes ten times as long. */
+/**
+ * Allocates small values inside a shared array, because allocating a separate array takes ten times
+ * as long.
+ */
 
 const CHUNK_BYTES = 64 * 1024
 /** A longer value gets its own array. */

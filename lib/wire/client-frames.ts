@@ -1,6 +1,6 @@
 /**
- * The protocol of a connection, below sessions: requests become frames, and frames become answers.
- * Nothing here keeps an order, waits or repeats. So tools and tests can also use it to send what no
+ * Encodes a client's requests as frames, and decodes frames into answers. This layer has no
+ * session, and never orders, waits or retries. So tools and tests can also use it to send what no
  * session sends, and see every answer as the server gave it.
  */
 import { FrameCutter } from './frame.ts'
@@ -18,7 +18,7 @@ import { Writer } from './writer.ts'
 /** Adds the fields of a message. */
 export type Write = (writer: Writer) => unknown
 
-/** A writer that has grown larger is replaced. */
+/** A writer whose buffer has grown beyond this size is replaced after use. */
 const KEPT_BYTES = 1 << 20
 
 /** Asks for a new session, as a Java client does. */
@@ -60,7 +60,7 @@ export class RequestFrames {
     return this
   }
 
-  /** Adds a request for an operation. */
+  /** Adds the request of a named operation, encoded from its fields. */
   ask<N extends OperationName>(xid: number, operation: N, fields: FieldsOf<N>): this {
     const { type, write } = requestOf(operation, fields)
     return this.request(xid, type, write)
@@ -76,7 +76,7 @@ export class RequestFrames {
     this.#writer.rewind(this.#mark)
   }
 
-  /** Returns and removes all messages. The receiver owns the bytes. */
+  /** Returns and removes all messages. The caller may keep the bytes. */
   take(): Uint8Array {
     const bytes = this.#writer.copy()
     if (bytes.length > KEPT_BYTES) this.#writer = new Writer(4096)
@@ -86,21 +86,21 @@ export class RequestFrames {
 }
 
 export interface AnswerHandler {
-  /** The answer to the ConnectRequest, and its length. */
+  /** Receives the answer to the ConnectRequest, and its length. */
   greeted(answer: ConnectResponse, bytes: number): void
   /**
-   * A reply, or an event if the xid is `Xid.notification`. The reader is behind the header, and its
-   * bytes are valid only during the call.
+   * Receives a reply, or an event if the xid is `Xid.notification`. The reader is positioned after
+   * the header, and its bytes are valid only during the call.
    */
   answered(xid: number, zxid: bigint, err: number, reader: Reader): void
   /**
-   * A reply has arrived in part. If this returns a function, that gets the body in pieces, and
-   * `answered` then gets an empty one.
+   * Called when only the first part of a reply has arrived. If it returns a function, that function
+   * receives the body in pieces, and `answered` then gets an empty body.
    */
   stream?(xid: number, bodyBytes: number): BodySink | undefined
 }
 
-/** The bytes are valid only during the call. */
+/** Receives a piece of a reply's body. The bytes are valid only during the call. */
 export type BodySink = (piece: Uint8Array) => void
 
 /** Frame length, xid, zxid and error code. */
@@ -133,13 +133,13 @@ export class AnswerFrames {
     )
   }
 
-  /** Handles all complete messages. Throws JuteError if the bytes are none. */
+  /** Handles all complete messages. Throws JuteError if the bytes are malformed. */
   received(bytes: Uint8Array): void {
     this.#cutter.push(this.#streamed === undefined ? bytes : this.#stream(this.#streamed, bytes))
     if (this.#isGreeted && this.#cutter.waitingBytes >= HEAD_BYTES) this.#offerStream()
   }
 
-  /** No more messages are handled, not even those that have arrived. */
+  /** Stops handling messages, including those that have already arrived. */
   close(): void {
     this.#streamed = undefined
     this.#cutter.close()
@@ -155,7 +155,7 @@ export class AnswerFrames {
     this.#cutter.dropWaiting()
   }
 
-  /** Returns the bytes behind the reply. */
+  /** Passes the next piece of a reply to its sink. Returns the bytes that follow the reply. */
   #stream(reply: Streamed, bytes: Uint8Array): Uint8Array {
     const length = Math.min(bytes.length, reply.missingBytes)
     reply.sink(bytes.subarray(0, length))

@@ -25,22 +25,28 @@ export interface HostPort {
 
 export interface Member {
   readonly id: PeerId
-  /** Sorted by host; at least one. */
+  /** The member's quorum addresses, sorted by host. There is at least one. */
   readonly addresses: readonly QuorumAddress[]
   readonly role: MemberRole
-  /** Undefined unless the line itself contains it: clientPort may be in the static file. */
+  /**
+   * The client address from the server line. It is undefined if the line has none, because
+   * clientPort may be in the static file instead.
+   */
   readonly clientAddress: HostPort | undefined
-  /** For TLS clients. Apache's master branch reads such a line, and 3.9 refuses it. */
+  /**
+   * The address for TLS clients. Apache's master branch accepts it in a server line, but 3.9
+   * doesn't.
+   */
   readonly secureClientAddress?: HostPort
 }
 
-/** A hierarchical quorum: `group.<id>=1:2:3`. */
+/** A group of a hierarchical quorum, written as `group.<id>=1:2:3`. */
 interface MemberGroup {
   readonly id: number
   readonly members: readonly PeerId[]
 }
 
-/** One configuration of an ensemble. Members and groups ascend by id. */
+/** One configuration of an ensemble. Members and groups are sorted by id. */
 export interface Membership {
   readonly members: readonly Member[]
   /** Empty for a majority quorum. */
@@ -51,7 +57,7 @@ export interface Membership {
   readonly version: bigint
 }
 
-/** An invalid line. The message names key, value and what would be valid. */
+/** Thrown for an invalid line. The message names key, value and what would be valid. */
 export class ConfigStringError extends Error {
   constructor(message: string) {
     super(message)
@@ -59,12 +65,12 @@ export class ConfigStringError extends Error {
   }
 }
 
-/** The configuration has observers only. */
+/** Thrown for a configuration that has only observers. */
 export class NoParticipantError extends ConfigStringError {}
 
-/** Ids are written as a long, but administrators choose small ones. */
+/** The largest server id. Apache allows any long, but administrators choose small ids. */
 export const PEER_ID_MAX = 0x7fff_ffff
-/** A text with more members is refused. */
+/** A configuration with more members than this is refused. */
 const MEMBERS_MAX = 1024
 
 /** The host of a client address that names only a port. */
@@ -75,8 +81,8 @@ const MEMBER_FORM =
   '[;[clientHost:]clientPort][;[clientHost:]secureClientPort]'
 
 /**
- * The value of a `server.<id>=` line. If `multiAddress` is false, more than one address is refused.
- * Throws ConfigStringError.
+ * Parses the value of a `server.<id>=` line. If `multiAddress` is false, more than one address is
+ * refused. Throws ConfigStringError.
  */
 export function parseMember(id: PeerId, value: string, multiAddress: boolean): Member {
   const parts = splitAt(value.trim(), ';')
@@ -143,7 +149,7 @@ function parseClient(id: PeerId, value: string, text: string): HostPort {
   return address
 }
 
-/** `port`, `host:port` or `[v6]:port`; undefined for anything else. */
+/** Parses `port`, `host:port` or `[v6]:port`. Returns undefined for anything else. */
 export function parseHostPort(text: string): HostPort | undefined {
   const fields = hostAndRest(text)
   if (fields === undefined || fields.length > 2) return undefined
@@ -178,7 +184,7 @@ function splitAt(text: string, separator: string): string[] {
   return parts
 }
 
-/** 0..65535 in decimal. */
+/** Parses a decimal port from 0 to 65535. */
 function parsePort(text: string): number | undefined {
   const port = parseDecimal(text)
   return port === undefined || port > 0xffff ? undefined : port
@@ -194,8 +200,8 @@ function badMember(id: PeerId, value: string, reason: string): ConfigStringError
 }
 
 /**
- * The id after a prefix: 12 in `server.12`. Throws ConfigStringError when it is not a decimal
- * number from 0 to PEER_ID_MAX.
+ * Parses the id after a prefix, such as 12 in `server.12`. Throws ConfigStringError when it is not
+ * a decimal number from 0 to PEER_ID_MAX.
  */
 function parseKeyId(key: string, prefix: string): number {
   const id = parseDecimal(key.slice(prefix.length))
@@ -264,7 +270,10 @@ function parseWeight(key: string, value: string): number {
   throw new ConfigStringError(`${key}=${value}: expected a whole number, 0 or more`)
 }
 
-/** Hexadecimal without 0x, as in file names and in the last line. Throws ConfigStringError. */
+/**
+ * Parses a version, which is hexadecimal without 0x, as in file names and in the last line. Throws
+ * ConfigStringError.
+ */
 export function parseVersion(value: string): bigint {
   const text = value.trim()
   if (/^[0-9a-fA-F]{1,16}$/.test(text)) return BigInt.asIntN(64, BigInt(`0x${text}`))
@@ -331,8 +340,8 @@ function completeWeights(
 }
 
 /**
- * A whole configuration: the data of `/zookeeper/config`, or the new members of a reconfig, where
- * commas are separators too. Throws ConfigStringError, also for a line that is not part of a
+ * Parses a whole configuration: the data of `/zookeeper/config`, or the new members of a reconfig,
+ * where commas are separators too. Throws ConfigStringError, also for a line that is not part of a
  * configuration.
  */
 export function parseMembership(text: string, multiAddress: boolean): Membership {
@@ -352,7 +361,7 @@ export function parseMembership(text: string, multiAddress: boolean): Membership
   return completeMembership(draft)
 }
 
-/** Undefined if the text is invalid, or names no member. */
+/** Like `parseMembership`, but returns undefined if the text is invalid or names no member. */
 export function membershipIn(text: string | undefined): Membership | undefined {
   try {
     const membership = parseMembership(text ?? '', true)
@@ -378,7 +387,7 @@ export function isSameHostPort(a: HostPort | undefined, b: HostPort): boolean {
   return a?.host === b.host && a.port === b.port
 }
 
-/** The value of a `server.N=` line; the role is always there. */
+/** Formats the value of a `server.N=` line, always including the role. */
 export function printMember(member: Member): string {
   const addresses = member.addresses
     .map(a => `${printHost(a.host)}:${a.quorumPort}:${a.electionPort}`)
@@ -405,17 +414,22 @@ export function printLines(membership: Membership): string[] {
   return lines
 }
 
-/** The data of `/zookeeper/config`: `version=` last, no newline at the end. */
+/**
+ * Formats the data of `/zookeeper/config`, with `version=` as the last line and no final newline.
+ */
 export function printMembership(membership: Membership): string {
   return [...printLines(membership), `version=${hexDigits(membership.version)}`].join('\n')
 }
 
-/** The content of a dynamic configuration file: sorted, no version, no newline at the end. */
+/** Formats a dynamic configuration file, with sorted lines, no version and no final newline. */
 export function printDynamicFile(membership: Membership): string {
   return printLines(membership).sort().join('\n')
 }
 
-/** The order of a Java HashMap keyed by id, so that our text can be compared with Apache's. */
+/**
+ * Sorts items into the order of a Java HashMap keyed by id, so that our text can be compared with
+ * Apache's.
+ */
 function inHashOrder<T>(items: readonly T[], idOf: (item: T) => number): T[] {
   let capacity = 16
   while (items.length > capacity * 0.75) capacity *= 2
@@ -426,12 +440,15 @@ function inHashOrder<T>(items: readonly T[], idOf: (item: T) => number): T[] {
   return [...items].sort((a, b) => bucket(a) - bucket(b) || idOf(a) - idOf(b))
 }
 
-/** Same members, groups and weights; the version does not matter. */
+/**
+ * Whether two configurations have the same members, groups and weights, regardless of their
+ * versions.
+ */
 export function hasSameMembers(a: Membership, b: Membership): boolean {
   return printDynamicFile(a) === printDynamicFile(b)
 }
 
-/** Same members at the same version. */
+/** Whether two configurations have the same members and the same version. */
 export function isSameMembership(a: Membership, b: Membership): boolean {
   return a.version === b.version && hasSameMembers(a, b)
 }
@@ -440,15 +457,14 @@ export function memberOf(membership: Membership, id: PeerId): Member | undefined
   return membership.members.find(member => member.id === id)
 }
 
-/** Participants, ascending by id. */
+/** Returns the participants, sorted by id. */
 export function votersOf(membership: Membership): readonly Member[] {
   return membership.members.filter(member => member.role === 'participant')
 }
 
 /**
- * Why two members cannot be in the same ensemble: a host and port that both claim; undefined when
- * there is none. Wildcard and loopback hosts mean a different machine for every member and never
- * clash.
+ * Returns a host and port that both members claim, or undefined if there is none. Wildcard and
+ * loopback hosts mean a different machine for every member and never clash.
  */
 export function addressClash(a: Member, b: Member): string | undefined {
   const taken = new Set(endpointsOf(a))

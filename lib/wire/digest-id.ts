@@ -3,8 +3,8 @@ import { encodeBase64 } from './base64.ts'
 import { decodeUtf8, hasReplacement, plainUtf8Bytes } from './utf8.ts'
 
 /**
- * `user:base64(hash(user:password))` from the bytes `user:password` (client.md "Authentication and
- * ACLs").
+ * Computes `user:base64(hash(user:password))` from the bytes `user:password` (client.md
+ * "Authentication and ACLs").
  */
 export function digestId(hash: Hash, algorithm: DigestAlgorithm, credentials: Uint8Array): string {
   const text = decodeUtf8(credentials, 0, credentials.length)

@@ -19,22 +19,22 @@ export const QUORUM_SERVICE: SaslService = {
   realm: 'zk-quorum-sasl-md5',
 }
 
-/** A side's reaction to a token from the other side. */
+/** One side's response to a token from the other side. */
 export type SaslAnswer =
   | { readonly outcome: 'more'; readonly token: Uint8Array }
   /**
-   * Both sides know the password. The token is for the other side. Null: the other side has
-   * finished.
+   * Both sides have proved that they know the password. `token` must be sent to the other side,
+   * unless it is null because that side has finished.
    */
   | { readonly outcome: 'done'; readonly token: Uint8Array | null; readonly user: string }
-  /** Final: a new exchange needs a new object. */
+  /** The exchange has failed for good. Another attempt needs a new object. */
   | { readonly outcome: 'failed'; readonly reason: string }
 
 export interface SaslSide {
   answer(token: Uint8Array): SaslAnswer
 }
 
-/** Longer tokens are not read. */
+/** Longer tokens are refused without being parsed. */
 const TOKEN_MAX_BYTES = 4096
 const NONCE_BYTES = 30
 /** Every nonce is used only once. */
@@ -45,7 +45,10 @@ export function makeNonce(random: Random): string {
   return encodeBase64(Uint8Array.from({ length: NONCE_BYTES }, () => random.int(256)))
 }
 
-/** The password of a user, or several while it is replaced. Undefined: the user is unknown. */
+/**
+ * Returns the password of a user, or several during a rotation. Returns undefined for an unknown
+ * user.
+ */
 export type PasswordOf = (user: string) => string | readonly string[] | undefined
 
 /** The side that knows the passwords of all users. */
@@ -93,7 +96,8 @@ export class DigestMd5Server implements SaslSide {
       uri: directives.get('digest-uri') ?? '',
     }
     const response = directives.get('response') ?? ''
-    // An unknown user is refused after the same time as a wrong password.
+    // Do the same work for an unknown user as for a wrong password, so that timing doesn't reveal
+    // which users exist.
     const exchange = [known ?? '']
       .flat()
       .map((password): Exchange => ({ ...shared, password }))
@@ -130,7 +134,9 @@ export class DigestMd5Client implements SaslSide {
   readonly #user: string
   readonly #password: string
   readonly #cnonce: string
-  /** The proof that the server must send. Undefined: none is expected yet. */
+  /**
+   * The proof that the server must send, or undefined before the client has answered the challenge.
+   */
   #expected: string | undefined = undefined
 
   constructor(
@@ -194,7 +200,10 @@ function failed(reason: string): SaslAnswer {
   return { outcome: 'failed', reason }
 }
 
-/** User and password are text; everything else is binary text as it was sent. */
+/**
+ * The inputs of a proof. User and password are ordinary text, and everything else is binary text as
+ * it was sent.
+ */
 interface Exchange {
   readonly user: string
   readonly password: string
@@ -216,8 +225,8 @@ function proofOf(hash: Hash, exchange: Exchange, method: 'AUTHENTICATE' | ''): s
 }
 
 /**
- * `name=value` or `name="value"`, joined by commas; undefined if the syntax is wrong or a name is
- * repeated.
+ * Parses `name=value` or `name="value"` pairs that are joined by commas. Returns undefined if the
+ * syntax is wrong or a name is repeated.
  */
 function parseDirectives(token: Uint8Array): ReadonlyMap<string, string> | undefined {
   if (token.length > TOKEN_MAX_BYTES) return undefined
@@ -240,7 +249,7 @@ function quoted(text: string): string {
   return `"${text.replaceAll(/["\\]/g, '\\$&')}"`
 }
 
-/** Takes the same time for every difference. */
+/** Compares two secrets in constant time. */
 function isSameSecret(a: string, b: string): boolean {
   if (a.length !== b.length) return false
   let difference = 0
@@ -248,7 +257,7 @@ function isSameSecret(a: string, b: string): boolean {
   return difference === 0
 }
 
-/** Users and passwords are hashed as ISO 8859-1 if it has all their characters. */
+/** Encodes a user or password for hashing. ISO 8859-1 is used if it has all the characters. */
 function narrowText(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the first 256 characters
   return /^[\0-\xff]*$/.test(text) ? text : utf8Text(text)

@@ -4,13 +4,13 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * The transactions of one epoch in a history. Two ensembles may use the same epoch, but not the
- * same first transaction.
+ * A term describes the transactions of one epoch in a history. Two ensembles may use the same
+ * epoch, but their first transactions in it differ.
  */
 export interface Term {
   /** The newest transaction of that epoch. A counter of 0 means that there is none. */
   readonly last: Zxid
-  /** The time of the first transaction. 0: the member never saw it. */
+  /** The time of the first transaction, or 0 if the member never saw it. */
   readonly timeMs: number
   /** Adler-32 of that log entry, or 0. Only versions before 0.3.0 compare it. */
   readonly checksum: number
@@ -18,26 +18,35 @@ export interface Term {
   readonly headerChecksum?: number
 }
 
-/** A person has decided that one history is right (`zk recover`). */
+/** An administrator's decision, made with `zk recover`, that one history is the right one. */
 export interface Recovery {
   /** The epoch that the chosen member took. It is above that of every earlier recovery. */
   readonly epoch: number
   readonly timeMs: number
-  /** Identities of the histories that give way. */
+  /** The ensemble ids of the histories that the recovery replaces. */
   readonly replaced: readonly bigint[]
-  /** Roles that count instead of those in zoo.cfg. Both are empty if reconfig is enabled. */
+  /**
+   * The voters and observers that apply instead of those in zoo.cfg. Both lists are empty if
+   * reconfig is enabled.
+   */
   readonly voters: readonly PeerId[]
   readonly observers: readonly PeerId[]
-  /** Version 0.2.0 records none. */
+  /** Absent in a recovery that version 0.2.0 recorded. */
   readonly scope?: RecoveryScope
 }
 
 export interface RecoveryScope {
   /** If the chosen member was cut off: the newest zxid of the disks that it knew. Otherwise -1. */
   readonly cutOffAt: Zxid
-  /** This many transactions after the recovery end the former sessions. 0: the sessions go on. */
+  /**
+   * The number of transactions after the recovery that close the former sessions. It is 0 if the
+   * sessions continue.
+   */
   readonly closings: number
-  /** The chosen member heard this many leading entries of `replaced`, and inherited the rest. */
+  /**
+   * How many of the first entries in `replaced` the chosen member heard of itself. It inherited the
+   * rest from earlier recoveries.
+   */
   readonly heard?: number
 }
 
@@ -50,24 +59,27 @@ export interface Lineage {
 }
 
 export interface DiskReport extends Lineage {
-  /** Identity of the ensemble that the data belongs to; 0: none. */
+  /** The id of the ensemble that the data belongs to, or 0 if it has none. */
   readonly ensembleId: bigint
   readonly acceptedEpoch: number
-  /** The end of the log; -1: the member has no database. */
+  /** The last zxid in the log, or -1 if the member has no database. */
   readonly last: Zxid
   /** Everything up to here is known to be committed. Never above `last`. */
   readonly committed: Zxid
-  /** The newest transaction that changed a znode for a client; 0: none. Never above `last`. */
+  /**
+   * The newest transaction that changed a znode for a client, or 0 if there is none. It is never
+   * above `last`.
+   */
   readonly lastWrite: Zxid
-  /** 0: unknown. */
+  /** The time of `lastWrite`, or 0 if it is unknown. */
   readonly lastWriteMs: number
-  /** Znodes that clients created. */
+  /** The number of znodes that clients have created. */
   readonly znodes: number
   /** Members that turned out to hold another history when they tried to synchronise this one. */
   readonly differsFrom: readonly PeerId[]
-  /** The member has not served since its process started. */
+  /** True if the member has not served since its process started. */
   readonly isStarting: boolean
-  /** The member stays out although a quorum follows a leader. */
+  /** True if the member refuses to join, although a quorum follows a leader. */
   readonly staysOut: boolean
 }
 
@@ -82,7 +94,8 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   })
   writer.boolean(recovery !== undefined)
   if (recovery !== undefined) writeRecovery(writer, recovery)
-  // After a recovery that lacks its last fields, readers would mistake more bytes for those fields.
+  // Append more fields only if the recovery is complete. Otherwise readers would mistake them for
+  // its missing last fields.
   const mayExtend = recovery === undefined || recovery.scope?.heard !== undefined
   const checksums = report.terms.map(({ headerChecksum = 0 }) => headerChecksum)
   if (mayExtend && checksums.some(each => each !== 0)) {
@@ -100,7 +113,10 @@ function writeRecovery(writer: Writer, recovery: Recovery): void {
   if (scope?.heard !== undefined) writer.int(scope.heard)
 }
 
-/** Undefined if the rest of the reader holds no report. Bytes behind a report are ignored. */
+/**
+ * Reads a report. Returns undefined if the remaining bytes aren't one, and ignores any bytes after
+ * it.
+ */
 export function readDiskReport(reader: Reader): DiskReport | undefined {
   if (reader.remaining === 0) return undefined
   try {
@@ -125,7 +141,7 @@ export function readDiskReport(reader: Reader): DiskReport | undefined {
   }
 }
 
-/** In hexadecimal, for the AdminServer. */
+/** Encodes a report in hexadecimal, for the AdminServer. */
 export function printReport(report: DiskReport): string {
   const writer = new Writer()
   writeDiskReport(writer, report)

@@ -3,7 +3,10 @@
  * from the kernel, and its page faults cost several times as much as copying the frame.
  */
 
-/** Holds the largest frame that the default jute.maxbuffer allows, with its length. */
+/**
+ * The size of a buffer, which fits the largest frame that the default jute.maxbuffer allows,
+ * including its length field.
+ */
 const BUFFER_BYTES: number = (1 << 20) + 4
 const WORTH_BYTES: number = 32 << 10
 /**

@@ -1,16 +1,18 @@
-/** Identifiers of 64 bits: bigint in memory, read and written through DataView. */
+/**
+ * The 64-bit identifiers. They are bigints in memory, and are read and written through a DataView.
+ */
 
 declare const zxidBrand: unique symbol
 declare const sessionBrand: unique symbol
 
-/** epoch << 32 | counter; compared as a signed 64-bit number. */
+/** A transaction id, `epoch << 32 | counter`. Zxids are compared as signed 64-bit numbers. */
 export type Zxid = bigint & { readonly [zxidBrand]: true }
 /**
- * The id of the member that created it is in the top byte. Signed, so negative from server id 128
- * on.
+ * A session id. Its top byte is the id of the member that created it, so it is negative for server
+ * ids from 128 on.
  */
 export type SessionId = bigint & { readonly [sessionBrand]: true }
-/** `N` of server.N: a small non-negative integer. */
+/** A server id, which is the `N` in `server.N`. */
 export type PeerId = number
 
 export const NO_ZXID: Zxid = 0n as Zxid
@@ -23,7 +25,7 @@ export function sessionId(value: bigint): SessionId {
   return BigInt.asIntN(64, value) as SessionId
 }
 
-/** The result is signed. */
+/** Returns the upper half of a zxid, as a signed number. */
 export function epochOf(value: Zxid): number {
   return highWord(value)
 }
@@ -36,7 +38,10 @@ export function makeZxid(epoch: number, counter: number): Zxid {
   return zxid((BigInt(epoch) << 32n) | BigInt(counter >>> 0))
 }
 
-/** Goes through memory: shifting a bigint creates another one and takes ten times as long. */
+/**
+ * A scratch buffer for splitting bigints. Shifting one would allocate another, and take ten times
+ * as long.
+ */
 const words = new DataView(new ArrayBuffer(8))
 
 /** Upper and lower half as the signed 32-bit words that the tree's columns hold. */
@@ -50,30 +55,39 @@ export function lowWord(value: bigint): number {
   return words.getInt32(4)
 }
 
-/** The result is signed. */
+/** Joins two 32-bit words into a signed 64-bit value. */
 export function fromWords(high: number, low: number): bigint {
   words.setInt32(0, high)
   words.setInt32(4, low)
   return words.getBigInt64(0)
 }
 
-/** Lower-case hexadecimal of the unsigned value, without 0x: the form in file names. */
+/** Formats a value as in file names: unsigned, in lower-case hexadecimal, without 0x. */
 export function hexDigits(value: bigint): string {
   return BigInt.asUintN(64, value).toString(16)
 }
 
-/** With 0x: the form in logs and four-letter words. */
+/** Formats a value as in logs and four-letter words, in hexadecimal with 0x. */
 export function hex(value: bigint): string {
   return `0x${hexDigits(value)}`
 }
 
-/** More than the number of elections that can fail in a row. */
+/**
+ * The largest plausible jump of the epoch. It is more than the number of elections that can fail in
+ * a row.
+ */
 const EPOCH_LEAP_MAX: number = 1 << 20
 
-/** The clock gives epochs up to this one, which it reaches in 2060. As many remain above it. */
+/**
+ * The highest epoch that is derived from the clock, which reaches it in 2060. That leaves half of
+ * all epochs above it.
+ */
 const CLOCK_EPOCH_MAX: number = 1 << 30
 const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
-/** More than the number of leaders that an ensemble has between a backup and its restore. */
+/**
+ * A margin for unknown epochs. It is more than the number of leaders that an ensemble has between a
+ * backup and its restore.
+ */
 const EPOCHS_UNKNOWN = 10_000
 
 /**
@@ -95,7 +109,10 @@ export function unseenEpoch(known: number, wallMs: number): number {
   return seconds > known ? seconds : known + EPOCHS_UNKNOWN
 }
 
-/** When the clock gave this epoch, if it did. Each election since then adds a second. */
+/**
+ * Returns the time from which this epoch was derived, if it came from the clock. Each later
+ * election shifts the result by a second.
+ */
 export function epochTimeMs(epoch: number): number {
   return CLOCK_START_MS + epoch * 1000
 }

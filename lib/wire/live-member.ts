@@ -1,6 +1,6 @@
 /**
- * The state of a member from the answers of its AdminServer, zkcluster's or Apache's, for the
- * dashboard and `zk top`.
+ * Builds the state of a member from the answers of its AdminServer, zkcluster's or Apache's, for
+ * the dashboard and `zk top`.
  */
 
 import { defined } from '../base/defined.ts'
@@ -37,7 +37,7 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
     role,
     zxid: null,
     epoch: null,
-    // A member names its role, for example in `srvr`, only once it is synchronised.
+    // A member reports its role, for example in `srvr`, only once it is synchronised.
     isSynced: role === 'leading' || role === 'following' || role === 'observing',
     refusal,
     connections: null,
@@ -54,7 +54,10 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
   }
 }
 
-/** Between the counts `before` and `now`, the requests per second are measured. */
+/**
+ * Builds the state of a member that has answered. Its request rate is measured between the counts
+ * `before` and `now`.
+ */
 export function memberOf(
   known: KnownMember,
   { monitor, zabState, disk: volume = {} }: AdminAnswers,
@@ -103,7 +106,7 @@ export function memberOf(
   }
 }
 
-/** Undefined: the member does not serve. */
+/** Reads the counters. Returns undefined if the member doesn't serve. */
 export function countsOf(monitor: Answer, atMs: number): Counts | undefined {
   if (roleOf(monitor) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
@@ -131,7 +134,7 @@ const ROLES: Readonly<Record<string, Role>> = {
   observer: 'observing',
 }
 
-/** A member without a mode, or a read-only one, has no leader. */
+/** Converts a mode to a role. A member that is read-only or reports no mode has no leader. */
 export function roleOfMode(mode: Mode | undefined): Role {
   return ROLES[mode ?? ''] ?? 'looking'
 }
@@ -152,7 +155,7 @@ function latencyOf(monitor: Answer): number | null {
   return all.length === 0 ? null : Math.max(...all)
 }
 
-/** Apache omits a counter until it is first incremented. */
+/** Reads a counter. Apache omits a counter until it is first incremented. */
 function countOf(monitor: Answer, name: string): number {
   return numberOf(monitor[`${name}_count`] ?? monitor[`cnt_${name}`]) ?? 0
 }
@@ -167,7 +170,7 @@ function rateOf(
   return (Math.max(0, now[kind] - before[kind]) * 1000) / (now.atMs - before.atMs)
 }
 
-/** JSON has no undefined. */
+/** Reads a number, with null for an absent one, because JSON has no undefined. */
 function numberOf(value: unknown): number | null {
   return asNumber(value) ?? null
 }

@@ -10,33 +10,41 @@ export type Role =
   | 'observing'
   | 'looking'
   | 'down'
-  /** It accepts connections, but does not report its role. */
+  /** The member accepts connections, but doesn't report its role. */
   | 'unknown'
 
 export interface Member {
-  /** 0: a server without an ensemble. */
+  /** The server id, or 0 for a standalone server. */
   readonly id: number
   readonly role: Role
   readonly isVoter: boolean
-  /** `host:port` for clients. Only the IP address for an observer without a server line. */
+  /**
+   * The `host:port` for clients. For an observer without a server line, only the IP address is
+   * known.
+   */
   readonly address: string | null
   /** Address of its AdminServer: `http://host:port`. */
   readonly admin: string | null
-  /** `0x…`, as text: a zxid may exceed 2^53. */
+  /** The last zxid as `0x…` text, because it may exceed 2^53. */
   readonly zxid: string | null
   readonly epoch: number | null
   readonly isSynced: boolean
-  /** Why it does not join the ensemble, or why its state is unknown. */
+  /** Why the member does not join the ensemble, or why its state is unknown. */
   readonly refusal: string | null
   /** Folders with data that the member has set aside. Absent if there are none. */
   readonly setAside?: readonly string[]
-  /** Why a full or hung disk keeps it from serving or from writing. Absent if nothing does. */
+  /**
+   * Why a full or hung disk keeps the member from serving or writing. Absent if the disk is fine.
+   */
   readonly diskTrouble?: string
-  /** The member serves, and hears a second ensemble. */
+  /** Set if the member serves, but has detected a second ensemble. */
   readonly split?: string
-  /** What it refuses for lack of memory. Absent if nothing. */
+  /** What the member refuses for lack of memory. Absent if it has enough. */
   readonly memoryTrouble?: string
-  /** It is `down`, although it accepts connections: its process or its machine hangs. */
+  /**
+   * True if the member counts as `down` although it accepts connections, because its process or
+   * machine hangs.
+   */
   readonly isHung?: boolean
   readonly connections: number | null
   readonly sessions: number | null
@@ -44,16 +52,19 @@ export interface Member {
   readonly dataBytes: number | null
   readonly watches?: number | null
   readonly ephemerals?: number | null
-  /** Apache's members do not report it. */
+  /** The member's memory use, which Apache's members don't report. */
   readonly memory?: Memory
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
-  /** `p99`: the higher one of reads and writes. */
+  /** The request latency. `p99` is that of reads or of writes, whichever is higher. */
   readonly latencyMs: { readonly average: number | null; readonly p99: number | null }
-  /** `p99` may cover all the time since the start. `recent` is the mean since the last report. */
+  /**
+   * The flush latency. `p99` may cover all the time since the start. `recent` is the mean since the
+   * last report.
+   */
   readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
-  /** How much of the CPU that it can use is in use. Apache does not report it. */
+  /** The share of its available CPU that the member uses. Apache doesn't report it. */
   readonly utilizationPercent?: number
   /** The data or the log volume, whichever has less free space. */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
@@ -69,7 +80,10 @@ export interface Memory {
   readonly clientsMaxBytes: number | null
 }
 
-/** How a `refusal` begins that is not the member's own. */
+/**
+ * The start of a `refusal` that doesn't come from the member itself, but says that it couldn't be
+ * asked.
+ */
 export const NO_ADMIN_SERVER = 'its AdminServer does not answer'
 
 export type EventKind =
@@ -93,7 +107,7 @@ export interface LiveEvent {
 
 const EVENTS_MAX = 200
 const FOLD_MS = 10 * 60_000
-/** Each of these is news, however often it happens. */
+/** The kinds of events that are never merged with earlier ones, because each occurrence matters. */
 const NEVER_FOLDED: readonly EventKind[] = ['election', 'handover', 'reconfig']
 
 /** Adds an event to a list with the newest first. It replaces a recent event that it repeats. */
@@ -124,11 +138,11 @@ export interface WatchRow {
   readonly member: number
   readonly path: string
   readonly session: string
-  /** Absent for a watch of the data. */
+  /** True for a watch on the children, and absent for a watch on the data. */
   readonly isOfChildren?: true
 }
 
-/** `from` and `count` select the rows that the page shows. */
+/** A query from the dashboard. `from` and `count` select the rows that the page shows. */
 export type Question =
   | {
       readonly ask: 'sessions'
@@ -143,7 +157,7 @@ export type Question =
       readonly path: string
     }
 
-/** The `count` clients and paths of the ensemble with the most of a figure. */
+/** A query for the `count` busiest clients and paths of the ensemble, ranked by one figure. */
 export interface TopQuestion {
   readonly ask: 'top'
   readonly by: Figure
@@ -155,7 +169,7 @@ export interface TopAnswer extends Top {
   readonly id: number
 }
 
-/** A member whose rows an answer lacks. */
+/** A member whose rows are missing from an answer. */
 export interface Missing {
   readonly member: number
   readonly reason: string
@@ -167,7 +181,7 @@ export interface Answer<Row> {
   readonly total: number
   readonly rows: readonly Row[]
   readonly missing?: readonly Missing[]
-  /** Sessions that have no connection now, and so no row. */
+  /** The number of sessions that have no row because they aren't connected at the moment. */
   readonly unconnected?: number
 }
 
@@ -179,7 +193,7 @@ export interface QueryError {
 }
 
 export type LiveMessage =
-  /** The first message, and again when members have gone. */
+  /** The whole state. It is sent first, and again whenever members have been removed. */
   | {
       readonly type: 'state'
       readonly self: number

@@ -19,7 +19,10 @@ export function isLostAcl(acl: readonly Entry[]): boolean {
   return acl.every(({ scheme, id }) => scheme === LOST_ENTRY.scheme && id === LOST_ENTRY.id)
 }
 
-/** The ACL for a copy of a znode. Servers refuse an empty list. */
+/**
+ * Returns the ACL for a copy of a znode. An empty ACL becomes the marker for a lost one, because
+ * servers refuse an empty list.
+ */
 export function orLostAcl(acl: readonly Entry[]): readonly Entry[] {
   return acl.length === 0 ? [LOST_ENTRY] : acl
 }
@@ -36,7 +39,7 @@ export const LOST_NAMED_MAX = 10
 export const LOST_ACL_REMEDY =
   'As the super user, list these znodes with `zk find / --lost-acl`, and give each its ACL with `zk setAcl` (docs/troubleshooting/lost-acls.md).'
 
-/** `12 znodes (/a, /b and 10 more)` */
+/** Describes the affected znodes, as in `12 znodes (/a, /b and 10 more)`. */
 export function lostZnodesText({ count, paths }: LostAcls): string {
   const named = paths.slice(0, LOST_NAMED_MAX).map(shownName)
   const more = count > named.length ? ` and ${shownCount(count - named.length)} more` : ''

@@ -3,7 +3,7 @@ import { intAt, JuteError, Reader } from './reader.ts'
 import { type Id, readId } from './records/data.ts'
 import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './records/quorum.ts'
 
-/** Limit of identities in a packet: those of one client connection. */
+/** The most identities that a packet may carry. They all come from one client connection. */
 const AUTHINFO_MAX = 1024
 /** Enough for the identities of most packets. */
 const AUTHINFO_USUAL_BYTES = 256
@@ -55,7 +55,7 @@ export class PacketStream {
   #bytes: Uint8Array = NOTHING
   #start = 0
   #end = 0
-  /** Follows `#bytes`, which then hold a packet that two chunks have brought. */
+  /** The rest of the latest chunk, while `#bytes` holds a packet that spanned two chunks. */
   #following: Uint8Array = NOTHING
   /** The last identities that were read, and where they lie in `#bytes`. */
   #ids: readonly Id[] | null = null
@@ -102,7 +102,7 @@ export class PacketStream {
     }
     const length = measureQuorumPacket(this.#bytes, this.#start, this.#end, this.#maxField)
     if (length < 0) {
-      // A copy lets the chunk be freed.
+      // Copy the remainder, so that the chunk can be freed.
       if (this.#start > 0) this.#moveTo(this.#end - this.#start + AUTHINFO_USUAL_BYTES)
       return undefined
     }
@@ -121,7 +121,10 @@ export class PacketStream {
     return rest
   }
 
-  /** Consecutive requests of a client have the same identities. */
+  /**
+   * Reads the identities of a packet. It reuses the previous list if they are equal, as in
+   * consecutive requests of one client.
+   */
   #readIds(): readonly Id[] | null {
     const reader = this.#reader
     const { position, view } = reader
@@ -134,7 +137,7 @@ export class PacketStream {
     return this.#ids
   }
 
-  /** Bytes that will probably complete the first packet. */
+  /** Estimates how many more bytes the first packet needs. */
   #lackingBytes(): number {
     const pending = this.#end - this.#start
     const dataLength = pending < PACKET_FIXED_BYTES ? 0 : intAt(this.#bytes, this.#start + 12)
@@ -146,13 +149,17 @@ export class PacketStream {
     this.#following = NOTHING
   }
 
-  /** Never writes into a chunk: one has no space behind `#end`. */
+  /**
+   * Appends bytes. It never writes into a received chunk, because a chunk has no space after
+   * `#end`.
+   */
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {
       const pending = this.#end - this.#start
       const lacking = this.#lackingBytes()
-      // Usually one buffer takes the whole packet. Long identities aren't announced, so it doubles.
+      // Usually the announced length sizes the buffer. The length of the identities isn't
+      // announced, so for long ones the buffer doubles.
       const isAnnounced = lacking > AUTHINFO_USUAL_BYTES && more.length <= lacking
       const room = isAnnounced ? lacking : pending + more.length
       this.#moveTo(Math.min(pending + room, (pending + more.length) * GROWTH_MAX))

@@ -1,9 +1,12 @@
-/** Paths as ranges of bytes, for writes that make no string of them. */
+/** Works on paths as byte ranges, so that writes don't have to create strings. */
 
 const SLASH = 0x2f
 const DOT = 0x2e
 
-/** Length of the parent's path, which is 0 for the root; -1: the path has no '/'. */
+/**
+ * Returns the length of the parent's path, which is 0 for the root. Returns -1 if the path has no
+ * '/'.
+ */
 export function parentLength(view: DataView, start: number, length: number): number {
   let at = length - 1
   while (at >= 3 && !hasSlash(view.getInt32(start + at - 3, true))) at -= 4
@@ -13,7 +16,7 @@ export function parentLength(view: DataView, start: number, length: number): num
 
 /**
  * Whether the path is valid, consists of ASCII, and has no name that begins with a dot. Nearly all
- * paths do; `pathFault` judges the others.
+ * paths pass this fast check, and `pathFault` validates the others.
  */
 export function isPlainPath(view: DataView, start: number, length: number): boolean {
   if (length < 2 || view.getUint8(start) !== SLASH) return false
@@ -32,7 +35,10 @@ export function isPlainPath(view: DataView, start: number, length: number): bool
 
 const HIGH_BITS = 0x80808080 | 0
 
-/** Slashes become zero bytes, which borrow in the subtraction and so gain their highest bit. */
+/**
+ * Whether one of the four bytes is a slash. Slashes are turned into zero bytes, which gain their
+ * highest bit in the subtraction.
+ */
 function hasSlash(word: number): boolean {
   const difference = word ^ 0x2f2f2f2f
   return ((difference - 0x01010101) & ~difference & HIGH_BITS) !== 0
@@ -43,7 +49,10 @@ function isPartOfName(word: number): boolean {
   return ((word | (word - 0x20202020) | (word + 0x01010101)) & HIGH_BITS) === 0 && !hasSlash(word)
 }
 
-/** Java counts a character of two or three bytes as one, and a character of four bytes as two. */
+/**
+ * Returns the length that Java reports for these bytes as a string. Java counts a character of two
+ * or three bytes as one, and a character of four bytes as two.
+ */
 export function javaLength(view: DataView, start: number, length: number): number {
   const end = start + length
   let at = start

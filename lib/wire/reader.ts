@@ -2,7 +2,10 @@ import { copyOf } from './byte-pool.ts'
 import { decodeUtf8 } from './utf8.ts'
 import { isSameRange, NO_VIEW, viewOf } from './views.ts'
 
-/** The bytes do not match the record. Callers handle it for the connection or file of the bytes. */
+/**
+ * Thrown when bytes can't be decoded as the expected record. The caller decides what that means for
+ * its connection or file.
+ */
 export class JuteError extends Error {
   constructor(what: string) {
     super(what)
@@ -12,7 +15,10 @@ export class JuteError extends Error {
 
 /** Longest string or buffer accepted: jute.maxbuffer + extrasize (client.md "Primitive types"). */
 export const DEFAULT_MAX_FIELD: number = 0xfffff * 2
-/** For data that was accepted earlier, under any limit: a log, or a leader's transactions. */
+/**
+ * No limit, for data that was already accepted under some limit, such as a log or a leader's
+ * transactions.
+ */
 export const ANY_FIELD: number = 2 ** 31 - 1
 
 const EMPTY: Uint8Array = new Uint8Array(0)
@@ -22,7 +28,7 @@ export function intAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }
 
-/** A long known to fit 53 bits. */
+/** Reads a long that is known to fit in 53 bits. */
 export function longAsNumberAt(bytes: Uint8Array, at: number): number {
   return intAt(bytes, at) * 0x100000000 + (intAt(bytes, at + 4) >>> 0)
 }
@@ -43,7 +49,10 @@ export class Reader {
   readonly bytesStay: boolean
   /** Set by `range()`: where the bytes of the last string or buffer start. */
   rangeStart: number
-  /** Where `bytes` lie: asking the array takes longer than reading a field. */
+  /**
+   * The buffer behind `bytes`, cached because asking the array for it takes longer than reading a
+   * field.
+   */
   #buffer: ArrayBufferLike = EMPTY.buffer
   #isWhole = false
 
@@ -60,7 +69,7 @@ export class Reader {
     this.rangeStart = 0
   }
 
-  /** Continues with other bytes. */
+  /** Points the reader at other bytes. */
   reset(bytes: Uint8Array, position: number, end: number): void {
     if (bytes !== this.bytes) this.#use(bytes)
     this.position = position
@@ -68,8 +77,8 @@ export class Reader {
   }
 
   /**
-   * Continues with a record that probably shares its buffer with the one before. `bytes` becomes
-   * that whole buffer, so that its records need one view.
+   * Points the reader at a record that probably shares its buffer with the previous one. `bytes`
+   * becomes that whole buffer, so that all its records can use one DataView.
    */
   resetToPart(part: Uint8Array): void {
     const { buffer, byteOffset } = part
@@ -101,7 +110,7 @@ export class Reader {
     return this.view.getBigInt64(this.#take(8))
   }
 
-  /** A long known to fit 53 bits (times), read without creating a bigint. */
+  /** Reads a long that is known to fit in 53 bits, such as a time, without creating a bigint. */
   longAsNumber(): number {
     const at = this.#take(8)
     return this.view.getInt32(at) * 0x100000000 + this.view.getUint32(at + 4)
@@ -125,14 +134,14 @@ export class Reader {
     return decodeUtf8(this.bytes, this.rangeStart, this.rangeStart + length)
   }
 
-  /** A string that may not be null. */
+  /** Reads a string that must not be null. */
   text(): string {
     const text = this.string()
     if (text === null) throw new JuteError('null string')
     return text
   }
 
-  /** A copy, or if `bytesStay` a view of the source bytes. */
+  /** Reads a buffer. The result is a copy, or a view of the source if `bytesStay` is true. */
   buffer(): Uint8Array | null {
     const length = this.range()
     if (length < 0) return null
@@ -143,7 +152,10 @@ export class Reader {
     return new Uint8Array(this.#buffer, this.bytes.byteOffset + start, length)
   }
 
-  /** Null for count -1. The count is not trusted: reading ends when the bytes run out. */
+  /**
+   * Reads a vector, or null if its count is -1. The count isn't trusted, so reading fails as soon
+   * as the bytes run out.
+   */
   vector<T>(element: (reader: Reader) => T): T[] | null {
     const count = this.int()
     if (count === -1) return null

@@ -3,7 +3,10 @@
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type Mode = (typeof MODES)[number]
 
-/** Undefined if the text names no mode. `monitor` uses the same words for `server_state`. */
+/**
+ * Parses a mode, and returns undefined for any other text. `monitor` uses the same words for
+ * `server_state`.
+ */
 export function parseMode(text: unknown): Mode | undefined {
   return MODES.find(mode => mode === text)
 }
@@ -14,7 +17,10 @@ export function srvrField(srvr: string, name: string): string | undefined {
   return line?.slice(name.length + 2).trim()
 }
 
-/** Undefined if the server does not serve, or does not allow the word. */
+/**
+ * Returns the mode in an answer to `srvr`, or undefined if the server doesn't serve or doesn't
+ * allow that command.
+ */
 export function srvrMode(srvr: string): Mode | undefined {
   return parseMode(srvrField(srvr, 'Mode'))
 }

@@ -4,29 +4,35 @@
  */
 import { largest } from '../base/largest.ts'
 
-/** `watches` are set by clients; `events` are sent to them. */
+/**
+ * The figures by which load is ranked. `watches` counts the watches that clients set, and `events`
+ * the notifications that they get.
+ */
 export const FIGURES = ['requests', 'writes', 'bytes', 'watches', 'events'] as const
 export type Figure = (typeof FIGURES)[number]
 
-/** Per second. */
+/** The value of each figure, per second. */
 export type Rates = Readonly<Record<Figure, number>>
 
 export interface ClientRates extends Rates {
-  /** With the port, if there is a session. */
+  /** The client's address, which includes the port if the row belongs to a session. */
   readonly address: string
-  /** Null: the sum of the address's connections that have ended, or that were too many. */
+  /**
+   * The session id. It is null in a row that sums up the address's connections that have ended or
+   * were too many to list.
+   */
   readonly session: string | null
 }
 
 export interface PathRates extends Rates {
   readonly path: string
-  /** The sum of all znodes below the path that have no row of their own. */
+  /** True if the row sums up all znodes below the path that have no row of their own. */
   readonly below: boolean
 }
 
 /** The answer of one member. */
 export interface MemberTop {
-  /** The time that was measured; 0: the member has only just begun to count. */
+  /** The length of the measured period. It is 0 if the member has only just begun to count. */
   readonly seconds: number
   readonly clients: readonly ClientRates[]
   readonly paths: readonly PathRates[]
@@ -41,14 +47,14 @@ export interface Top {
   readonly missing: readonly { readonly member: number; readonly reason: string }[]
 }
 
-/** A member counts for this long after each query. */
+/** A member keeps counting for this long after each query. */
 export const COUNTS_FOR_MS = 10_000
 /** A member reports this many clients for each figure. */
 export const CLIENTS_MAX = 50
 
 type Json = Readonly<Record<string, unknown>>
 
-/** The answers to `top` by member. Undefined: there was none. */
+/** Each member's answer to `top`, or undefined if it didn't answer. */
 export type TopAnswers = Iterable<readonly [member: number, answer: Json | undefined]>
 
 export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
@@ -80,7 +86,10 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
   }
 }
 
-/** This many siblings with a similar load share a row. Few are enough if that load is light. */
+/**
+ * This many siblings with a similar load are merged into one row. Fewer are enough if their load is
+ * light.
+ */
 const MANY_SIBLINGS = 8
 const FEW_SIBLINGS = 3
 const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
@@ -88,8 +97,9 @@ const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, eve
 const OUTSTANDING = 4
 
 /**
- * Sums up like siblings at and below `parent` ('' for the root). Each new lock has a new name, so
- * its own row says nothing. A single member may see too few of them to notice.
+ * Merges the rows of similar siblings at and below `parent` ('' for the root). Each new lock has a
+ * new name, so a row of its own would be meaningless. A single member may see too few of them to
+ * merge them itself.
  */
 function grouped(rows: readonly PathRates[], parent: string): readonly PathRates[] {
   const path = parent || '/'
@@ -116,7 +126,7 @@ function likeSiblings<T extends Rates>(siblings: readonly T[], isRoot: boolean):
     const median = siblings.map(each => each[figure]).sort((a, b) => a - b)[siblings.length >> 1]
     like = like.filter(each => each[figure] <= OUTSTANDING * Math.max(1, median ?? 0))
   }
-  // The children of the root are usually different applications.
+  // Be more careful with the children of the root, which usually belong to different applications.
   if (like.length >= MANY_SIBLINGS && !isRoot) return like
   const light = like.filter(each => FIGURES.every(figure => each[figure] <= LIGHT[figure]))
   return light.length >= (isRoot ? MANY_SIBLINGS : FEW_SIBLINGS) ? light : []
@@ -133,7 +143,8 @@ function answerProblem(member: number, answer: Json | undefined): string | undef
     const isUnknown = error.startsWith('Unknown command')
     return isUnknown ? 'it is Apache ZooKeeper or an earlier release' : 'it serves no clients'
   }
-  // With several members on one machine, another one may listen there.
+  // Check the id, because with several members on one machine, a different member may listen at
+  // that address.
   return member === 0 || id === member
     ? undefined
     : 'another member has the port of its AdminServer'
@@ -150,7 +161,7 @@ function sumOf(row: Json, other?: Rates): Rates {
   return Object.fromEntries(FIGURES.map(figure => [figure, sum(figure)])) as Rates
 }
 
-/** `/app/*` for the znodes below `/app`. */
+/** Formats the path of a row. The znodes below `/app` appear as `/app/*`. */
 export function shownPath({ path, below }: PathRates): string {
   return below ? `${path === '/' ? '' : path}/*` : path
 }

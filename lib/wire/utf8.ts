@@ -38,7 +38,7 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
       codes[i] = byte
       all |= byte
     }
-    // Shorter than concatenation, whose result V8 would have to flatten before reading it.
+    // This is faster than concatenation, whose result V8 would have to flatten before reading it.
     if (all < 0x80) return String.fromCharCode.apply(null, codes)
   }
   if (length <= 0) return ''
@@ -48,7 +48,10 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
 
 const PART_LENGTH = 4096
 
-/** Each concatenation takes 32 bytes until V8 flattens the text, so this one joins long parts. */
+/**
+ * Decodes with Java's rules for malformed bytes. It joins long parts, because each concatenation
+ * takes 32 bytes until V8 flattens the text.
+ */
 function decodeAsJava(bytes: Uint8Array, start: number, end: number): string {
   let text = ''
   for (let at = start; at < end; ) {
@@ -78,7 +81,7 @@ function sequenceLength(bytes: Uint8Array, at: number, end: number): number {
     const high = i === 1 && lead === 0xf4 ? 0x8f : 0xbf
     if (next < low || next > high) return -i
   }
-  // Half of a surrogate pair: Java replaces all of it by one character.
+  // Java replaces an encoded half of a surrogate pair with a single character.
   return lead === 0xed && bytes[at + 1]! > 0x9f ? -length : length
 }
 
@@ -102,7 +105,7 @@ export function utf8MaxLength(text: string): number {
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
   if (text.length > SHORT_MAX_BYTES) {
-    // Only ASCII fits into one byte per unit.
+    // The text fits into one byte per UTF-16 unit only if it is ASCII.
     const end = at + text.length
     if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
   }

@@ -3,7 +3,7 @@ import { copyRange } from './views.ts'
 
 /** Small records share buffers of this size. */
 const SHARED_BYTES: number = 64 << 10
-/** By this much a record may be longer than expected, and still fit. */
+/** How much longer than expected a record may be and still fit. */
 const SPARE_BYTES: number = 2 << 10
 
 /**
@@ -30,7 +30,7 @@ export class Writer {
     this.length = length
   }
 
-  /** Reserves `more` bytes and returns where they start; the caller sets `length`. */
+  /** Reserves `more` bytes and returns where they start. The caller must then update `length`. */
   reserve(more: number): number {
     const at = this.length
     if (at + more > this.bytes.length) this.#grow(at + more)
@@ -62,7 +62,7 @@ export class Writer {
     return this
   }
 
-  /** A long given as its two signed halves. */
+  /** Writes a long given as its two signed halves. */
   longWords(high: number, low: number): this {
     const at = this.reserve(8)
     this.view.setInt32(at, high)
@@ -71,7 +71,7 @@ export class Writer {
     return this
   }
 
-  /** A long given as an integer of at most 53 bits (times). */
+  /** Writes a long given as an integer of at most 53 bits, such as a time. */
   longFromNumber(value: number): this {
     const high = Math.floor(value / 0x100000000)
     return this.longWords(high | 0, (value - high * 0x100000000) | 0)
@@ -91,12 +91,12 @@ export class Writer {
     return this.int(data.length).raw(data)
   }
 
-  /** A string or buffer whose bytes are a range of `source`. */
+  /** Writes a string or buffer whose bytes are a range of `source`. */
   range(source: DataView, start: number, length: number): this {
     return this.int(length).rawRange(source, start, length)
   }
 
-  /** A range of `source`, without a length prefix. */
+  /** Writes a range of `source`, without a length prefix. */
   rawRange(source: DataView, start: number, length: number): this {
     const at = this.reserve(length)
     copyRange(this.bytes, this.view, at, source, start, length)
@@ -104,7 +104,7 @@ export class Writer {
     return this
   }
 
-  /** Bytes without a length prefix. */
+  /** Writes bytes without a length prefix. */
   raw(source: Uint8Array, start: number = 0, length: number = source.length - start): this {
     const at = this.reserve(length)
     const out = this.bytes
@@ -159,8 +159,8 @@ export class Writer {
 }
 
 /**
- * For short-lived records. They are written one after the other into a shared buffer, and each is
- * returned as a view without a copy. The buffer lives as long as any of its records.
+ * Writes short-lived records cheaply. They are written one after the other into a shared buffer,
+ * and each is returned as a view without a copy. The buffer lives as long as any of its records.
  */
 export class RecordWriter {
   #writer = new Writer(0)
@@ -171,7 +171,10 @@ export class RecordWriter {
     return this.#start
   }
 
-  /** The writer for the next record, which `end` returns. Without a size, it is like the last. */
+  /**
+   * Begins a record and returns its writer. `end` then returns the bytes. Without a size, the
+   * record is expected to be as long as the previous one.
+   */
   begin(sizeBytes: number = Math.min(this.#writer.length - this.#start, SHARED_BYTES / 2)): Writer {
     const neededBytes = sizeBytes + SPARE_BYTES
     const { bytes, length } = this.#writer

@@ -13,9 +13,15 @@ import { inSession } from '../../io/short-session.ts'
 import { askWord, type TlsOptions } from '../../io/sockets.ts'
 import type { Failure, OldQuestions, OldSettings, OldState } from '../old-ensemble.ts'
 
-/** A session with TLS and SASL takes many round trips, and a commit. */
+/**
+ * How long to wait for an answer. Opening a session with TLS and SASL takes many round trips and a
+ * commit.
+ */
 const ANSWER_MS = 5000
-/** More than servers grant, so that the answer shows their maxSessionTimeout. */
+/**
+ * A session timeout that is longer than servers grant, so that the answer reveals their
+ * maxSessionTimeout.
+ */
 const LONG_SESSION_MS = 86_400_000
 /** A write with this version always fails, after the server has checked the ACL. */
 const NO_VERSION = 0x7fff_fffe
@@ -77,7 +83,10 @@ async function askState(place: HostPort, tls: TlsOptions | undefined): Promise<O
   }
 }
 
-/** Waits for the end of the session, because its connection would count as that of a client. */
+/**
+ * Runs work in a session with an old member. Waits until the session has closed, because its
+ * connection would otherwise be counted as a client.
+ */
 export function atOldMember<T>(
   place: HostPort,
   options: ConnectOptions,
@@ -94,7 +103,10 @@ async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSett
   return { isOfPravega, mayReconfig: await mayWriteConfig(zk, signal) }
 }
 
-/** For a session without a log-in. Undefined if the ACL itself may allow the write. */
+/**
+ * Finds out whether the server skips ACL checks, using a session that hasn't logged in. Returns
+ * undefined if the ACL itself may allow the write.
+ */
 async function isAclSkipped(zk: ZkClient, signal: AbortSignal): Promise<boolean | undefined> {
   if (!(await mayWriteConfig(zk, signal))) return false
   const { acl } = await zk.getAcl(CONFIG_PATH, { signal })
@@ -113,7 +125,9 @@ async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolea
   }
 }
 
-/** Empty without an AdminServer. */
+/**
+ * Reads a server's settings from its AdminServer. The result is empty if there is no AdminServer.
+ */
 async function askKeys(admin: HostPort): Promise<OldSettings> {
   const [file, properties, configuration] = await Promise.all(
     ['initial_configuration', 'system_properties', 'configuration'].map(command =>

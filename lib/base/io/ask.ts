@@ -1,4 +1,7 @@
-/** Asks a member, by a four-letter word or over HTTP. Every answer has a limit of time and size. */
+/**
+ * Queries a member with a four-letter word or over HTTP. Every query has a time limit and a size
+ * limit.
+ */
 
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
@@ -10,7 +13,7 @@ const SHED_MS = 10_000
 interface Answer {
   readonly text: string
   readonly wasConnected: boolean
-  /** `cut off`: the answer exceeded a limit. */
+  /** How the answer ended. `cut off` means that it exceeded a limit. */
   readonly end: 'closed' | 'failed' | 'cut off'
 }
 
@@ -38,7 +41,10 @@ export function readAnswer(socket: Socket, limitMs: number): Promise<Answer> {
   })
 }
 
-/** Without TLS. The client's `askWord` has TLS, and explains failures to users. */
+/**
+ * Sends a four-letter word without TLS. The client's `askWord` supports TLS, and explains failures
+ * to users.
+ */
 export function askPlainWord(
   host: string,
   port: number,
@@ -49,7 +55,10 @@ export function askPlainWord(
   return readAnswer(socket, ms)
 }
 
-/** `auth` is the Authorization header of a command that changes something, and makes it a POST. */
+/**
+ * Sends an HTTP request. With `auth`, the Authorization header for a command that changes
+ * something, it is a POST.
+ */
 export async function askHttp(
   url: string,
   limitMs: number,
@@ -57,7 +66,8 @@ export async function askHttp(
   json?: object,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
-  // An import also loads the fetch client, with 16 MB. Only `zk` on Node.js before 20.16 needs it.
+  // Avoid an import, which would also load the 16 MB fetch client. Only `zk` on Node.js before
+  // 20.16 has no alternative.
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
   const type = json && { 'content-type': 'application/json' }
@@ -76,12 +86,15 @@ export async function askHttp(
   return { status: response.statusCode ?? 0, text }
 }
 
-/** `admin` is the `host:port` of an AdminServer, or its URL. */
+/** Returns the URL of a command. `admin` is the `host:port` of an AdminServer, or its URL. */
 export function commandUrl(admin: string, command: string): string {
   return `${admin.includes('://') ? admin : `http://${admin}`}/commands/${command}`
 }
 
-/** Undefined if there is no AdminServer, or none that can be reached from here. */
+/**
+ * Runs an AdminServer command. Returns undefined if there is no AdminServer, or it can't be reached
+ * from here.
+ */
 export function askAdmin(
   admin: string,
   command: string,
@@ -90,7 +103,10 @@ export function askAdmin(
   return askJson(commandUrl(admin, command), limitMs)
 }
 
-/** The JSON object at `url`. Undefined after any failure, or with a status other than 200. */
+/**
+ * Fetches the JSON object at `url`. Returns undefined after any failure, including a status other
+ * than 200.
+ */
 export async function askJson(
   url: string,
   limitMs: number,

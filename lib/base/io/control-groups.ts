@@ -1,6 +1,6 @@
 /**
- * The memory and CPU limits of Linux's control groups, version 1 and 2. Node.js reads only the
- * group of the process itself, but systemd and Kubernetes also set limits on its ancestors.
+ * Reads the memory and CPU limits of Linux's control groups, version 1 and 2. Node.js reads only
+ * the group of the process itself, but systemd and Kubernetes also set limits on its ancestors.
  */
 import { readFileSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path/posix'
@@ -16,7 +16,10 @@ export const readSystemFile: ReadFile = path => {
   }
 }
 
-/** The files with limits, and the keys of memory.stat for memory that cannot be dropped. */
+/**
+ * For each cgroup version, the files that hold the limits, and the keys in memory.stat of memory
+ * that the kernel can't reclaim.
+ */
 const VERSIONS = {
   1: { files: ['memory.limit_in_bytes'], used: /^total_(?:rss|shmem) (\d+)$/gm },
   2: { files: ['memory.max', 'memory.high'], used: /^(?:anon|shmem|sock) (\d+)$/gm },
@@ -24,13 +27,16 @@ const VERSIONS = {
 
 export interface MemoryLimit {
   readonly bytes: number
-  /** Unlike in `process.availableMemory`, the page cache counts as free. */
+  /**
+   * The memory that is left below this limit. Unlike in `process.availableMemory`, the page cache
+   * counts as free.
+   */
   readonly freeBytes: () => number
 }
 
 interface Group {
   readonly version: 1 | 2
-  /** Its folder, then those of its ancestors as far as they are mounted. */
+  /** The group's folder, followed by those of its ancestors as far as they are mounted. */
   readonly folders: readonly string[]
 }
 
@@ -44,10 +50,10 @@ export class ControlGroup {
     this.#currentGroup = followGroup('memory', read)
   }
 
-  /** The smallest limit that applies now; infinite: there is none. */
+  /** The smallest limit that applies now, or Infinity if there is none. */
   limitBytes(): number {
     const limits = this.limits().map(({ bytes }) => bytes)
-    // Version 1 also tells of ancestors that a container cannot see.
+    // Version 1 also reports the limits of ancestors that a container cannot see.
     const hidden = this.#group?.version === 1 ? this.#statistic('hierarchical_memory_limit') : 0
     return Math.min(hidden || Number.POSITIVE_INFINITY, ...limits)
   }
@@ -73,7 +79,10 @@ export class ControlGroup {
     return this.#group?.version === 2 ? this.#statistic('sock') : 0
   }
 
-  /** A group without the memory controller has no statistics. Its parent counts for it. */
+  /**
+   * Reads a value from memory.stat. A group without the memory controller has no statistics, so its
+   * parent's are used.
+   */
   #statistic(key: string): number {
     for (const folder of this.#group?.folders ?? []) {
       const text = this.#read(join(folder, 'memory.stat'))

@@ -1,18 +1,19 @@
-/** Signals that arrive before a program has loaded. */
+/** Handles stop signals that arrive before a program has finished loading. */
 import { readFileSync } from 'node:fs'
 
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const
 
 /**
- * Must be called before any other module is loaded. The kernel drops signals for which the first
- * process of a container has no handler, and loading a program takes longer than starting Node.js.
+ * Installs handlers that end the process. It must be called before any other module is loaded. The
+ * kernel drops signals for which the first process of a container has no handler, and loading a
+ * program takes longer than starting Node.js.
  */
 export function stopEarly(): void {
   if (process.pid !== 1) return
   if (wasStopped()) process.exit()
   for (const signal of Object.keys(SIGNALS)) {
     process.on(signal, () => {
-      // Another listener was added in the meantime. It stops the process.
+      // If the program has added its own listener in the meantime, that listener stops the process.
       if (process.listenerCount(signal) === 1) process.exit()
     })
   }
@@ -30,7 +31,7 @@ function wasStopped(): boolean {
     const isCaught = (signal: number): boolean => ((caught >> BigInt(signal - 1)) & 1n) === 1n
     return isCaught(SIGNALS.SIGTERM) !== isCaught(SIGNALS.SIGINT)
   } catch {
-    // Not Linux.
+    // /proc exists only on Linux.
     return false
   }
 }

@@ -12,8 +12,8 @@ type Options<D extends Defaults> = {
 }
 
 /**
- * Each option has the type of its default. Numbers are 0 or more. Ends the process for
- * `--help`, after printing `help`, and with exit code 2 for a wrong option.
+ * Parses the command line. Each option has the type of its default. Numbers are 0 or more. Ends the
+ * process for `--help`, after printing `help`, and with exit code 2 for a wrong option.
  */
 export function readOptions<const D extends Defaults>(help: string, defaults: D): Options<D> {
   const isText = (name: string): boolean => typeof defaults[name] !== 'boolean'

@@ -1,8 +1,8 @@
 import dns from 'node:dns/promises'
 
 /**
- * The name that the reverse look-up gives for the address of `host`, as Java's
- * `getCanonicalHostName`. Undefined: there is none.
+ * Returns the name that a reverse lookup gives for the address of `host`, like Java's
+ * `getCanonicalHostName`, or undefined if there is none.
  */
 export async function canonicalHost(host: string): Promise<string | undefined> {
   try {

@@ -1,4 +1,7 @@
-/** Names, credentials and security contexts of the library. Calls throw KerberosError. */
+/**
+ * Wraps the names, credentials and security contexts of the Kerberos library. Failures are thrown
+ * as KerberosError.
+ */
 import { withoutKeyVersion } from '../key-version.ts'
 import {
   type Acceptor,
@@ -8,15 +11,20 @@ import {
 } from '../ports.ts'
 import { library, type Out, type Pointer } from './library.ts'
 
-/** 1.2.840.113554.1.2.2, and its type of names (RFC 1964). */
+/**
+ * The OID of the Kerberos mechanism, 1.2.840.113554.1.2.2, and that of its name type (RFC 1964).
+ */
 const KERBEROS = oid('2a864886f712010202')
 const PRINCIPAL_NAME = oid('2a864886f71201020201')
-/** Otherwise the library would also negotiate other mechanisms that are installed. */
+/**
+ * Restricts the library to Kerberos. Otherwise it would also negotiate any other installed
+ * mechanism.
+ */
 const ONLY_KERBEROS = { count: 1, elements: KERBEROS }
 
 const INITIATE = 1
 const ACCEPT = 2
-/** Mutual authentication, tokens in order, integrity. */
+/** The GSS-API flags for mutual authentication, sequence checks and integrity. */
 const FLAGS = 2 | 8 | 32
 
 function oid(hex: string): object {
@@ -28,7 +36,7 @@ function input(bytes: Uint8Array): object {
   return { length: bytes.length, value: bytes }
 }
 
-/** Where credentials are: `keytab`, `client_keytab`, `ccache`. */
+/** The locations of credentials, under the keys `keytab`, `client_keytab` and `ccache`. */
 type Store = Readonly<Record<string, string>>
 
 function storeOf(store: Store): object {
@@ -47,7 +55,10 @@ function withName<T>(principal: string | undefined, use: (name: Pointer) => T): 
   }
 }
 
-/** The text of a name that `make` has the library create. Empty: it has created none. */
+/**
+ * Calls `make` to let the library create a name, and returns that name as text, or '' if none was
+ * created.
+ */
 function nameFrom(make: (name: Out<Pointer>) => void): string {
   const gss = library()
   const name: Out<Pointer> = [null]
@@ -87,7 +98,10 @@ function release({ context, credential }: Handles): void {
   if (credential[0] !== null) library().call('gss_release_cred', credential)
 }
 
-/** The other side may leave in the middle of an exchange, and then no code calls `close`. */
+/**
+ * Frees abandoned contexts. The other side may disconnect in the middle of an exchange, and then
+ * nothing calls `close`.
+ */
 const ABANDONED = new FinalizationRegistry(release)
 
 abstract class Context implements SecurityContext {
@@ -138,7 +152,7 @@ class ServerContext extends Context {
       try {
         return this.#accept(unversioned)
       } catch (second) {
-        // If no key fits, the version that the ticket named is the better clue.
+        // If no key matches, the error about the ticket's own key version is the more helpful one.
         throw says(second, /kvno|decrypt/i) ? first : second
       }
     }
@@ -158,7 +172,10 @@ class ServerContext extends Context {
   }
 }
 
-/** Fails if the keytab has no key for the principal. Each log-in reads the keytab again. */
+/**
+ * Opens the keys of a service. Fails if the keytab has no key for the principal. Each log-in reads
+ * the keytab again.
+ */
 export function openAcceptor({ principal, keytab }: KerberosService): Acceptor {
   const keys = acquire(ACCEPT, principal, { keytab: `FILE:${keytab}` })
   return { defaultRealm: defaultRealm(), begin: () => new ServerContext(keys) }
@@ -173,10 +190,16 @@ function defaultRealm(): string {
   }
 }
 
-/** Tickets in a form that another process can use. It has their session keys. */
+/**
+ * Tickets in a form that another process can use. The text is secret, because it includes their
+ * session keys.
+ */
 export type PackedTickets = string
 
-/** Asks the KDC only if `tickets` has no valid ticket for the service. */
+/**
+ * The client's side of a security context. It asks the KDC only if `tickets` has no valid ticket
+ * for the service.
+ */
 export class ClientContext extends Context {
   /** The remaining life of the ticket; known after `step`. */
   lifeMs = 0
@@ -217,12 +240,13 @@ function pack(credential: Pointer): PackedTickets {
 }
 
 /**
- * The ticket-granting ticket from this store. With a keytab it asks the KDC. It frees no memory, so
- * it is for ticket-process.ts only.
+ * Gets the ticket-granting ticket from a store, asking the KDC if the store is a keytab. It leaks
+ * memory, so only the short-lived ticket-process.ts may call it.
  */
 export function logIn(principal: string | undefined, store: Store): PackedTickets {
   const found = acquire(INITIATE, principal, store)
-  // Only a cache in memory is packed with its tickets.
+  // Copy the credentials to a cache in memory, because only such a cache is exported with its
+  // tickets.
   const ccache = 'MEMORY:copy'
   const copy = [found, INITIATE, KERBEROS, 1, 0, storeOf({ ccache }), null, null]
   library().call('gss_store_cred_into', ...copy)

@@ -8,7 +8,7 @@ const LIBRARY = 'libgssapi_krb5.so.2'
 
 /** An address in the library's memory. */
 export type Pointer = bigint | null
-/** A variable that a function sets. */
+/** An output parameter of a C function. */
 export type Out<T> = [T]
 
 /** gss_buffer_desc that the library fills, and that must be released. */
@@ -21,7 +21,10 @@ export interface Output {
 type CType = string | object
 type CFunction = (...args: readonly unknown[]) => number
 
-/** The part of the package that is used. It is optional, so its own types may be absent. */
+/**
+ * The part of the koffi package that we use. The package is optional, so its own types may be
+ * missing.
+ */
 interface Koffi {
   load(file: string): { func(name: string, result: CType, args: readonly CType[]): CFunction }
   struct(fields: Readonly<Record<string, CType>>): CType
@@ -50,7 +53,9 @@ type FunctionName =
   | 'gss_display_status'
   | 'gss_release_buffer'
 
-/** Parameters of the functions of GSS-API, without the minor status that each begins with. */
+/**
+ * The parameters of the GSS-API functions, except for the minor status, which is always the first.
+ */
 function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
   const [opaque, int, flags] = ['void *', 'int', 'uint32_t']
   const pointerTo = (fields: Record<string, CType>): CType => koffi.pointer(koffi.struct(fields))
@@ -109,7 +114,10 @@ function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
   }
 }
 
-/** The upper half of a major status has the errors, the lower one remarks. */
+/**
+ * The upper half of a major status holds the errors, and the lower half only supplementary
+ * information.
+ */
 const ERROR_SHIFT = 16
 const MAJOR_STATUS = 1
 const MINOR_STATUS = 2
@@ -120,7 +128,10 @@ export class Library {
   readonly #initContext: CFunction
   readonly #hostRealm: CFunction
 
-  /** Throws KerberosError that names the missing package. */
+  /**
+   * Loads the library. If it isn't installed, throws a KerberosError that names the missing
+   * package.
+   */
   constructor() {
     const koffi = loadKoffi()
     const file = loadFile(koffi)
@@ -159,8 +170,8 @@ export class Library {
   }
 
   /**
-   * The realm that krb5.conf gives a host; empty: none. It may ask DNS and frees no memory, so it
-   * is for ticket-process.ts only.
+   * Returns the realm that krb5.conf assigns to a host, or '' if there is none. It may query DNS
+   * and leaks memory, so only ticket-process.ts may call it.
    */
   realmOfHost(host: string): string {
     const [context, realms]: [Out<Pointer>, Out<Pointer>] = [[null], [null]]
@@ -182,7 +193,7 @@ export function library(): Library {
   return (loaded ??= new Library())
 }
 
-/** Not an import, so that bundlers do not ask for a package that few users need. */
+/** Loads koffi without an import, so that bundlers don't require a package that few users need. */
 function loadKoffi(): Koffi {
   try {
     return nodeModule.createRequire(join(import.meta.dirname, 'library.js'))('koffi') as Koffi

@@ -12,7 +12,7 @@ export interface Ticket {
   /** The principal, with its realm. */
   readonly service: string
   readonly tickets: PackedTickets
-  /** By the wall clock, as the library judges it. */
+  /** When the ticket expires. This is wall-clock time, which the library also uses. */
   readonly endsAtMs: number
 }
 

@@ -10,14 +10,17 @@ import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts
 
 function firstTicket({ principal, keytab, ticketCache }: KerberosLogin): PackedTickets {
   if (keytab !== undefined) {
-    // Says what is wrong with the keytab. `logIn` would only report the empty cache.
+    // Check the keytab first, for a useful error. `logIn` would only report an empty cache.
     openAcceptor({ principal, keytab })
     return logIn(principal, { client_keytab: `FILE:${keytab}`, ccache: 'MEMORY:own' })
   }
   return logIn(principal, ticketCache === undefined ? {} : { ccache: ticketCache })
 }
 
-/** As in Java, `[domain_realm]` of krb5.conf comes before the default realm. */
+/**
+ * Adds the realm to a service principal. As in Java, `[domain_realm]` in krb5.conf takes precedence
+ * over the default realm.
+ */
 function fullName(service: string): string {
   const host = /^[^/@]*\/([^/@]+)$/.exec(service)?.[1]
   const realm = host === undefined ? '' : library().realmOfHost(host)

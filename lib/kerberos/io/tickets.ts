@@ -1,4 +1,7 @@
-/** The tickets of one principal. Another process gets them, so a slow KDC blocks nothing here. */
+/**
+ * Keeps the tickets of one principal up to date. A child process fetches them, so a slow KDC blocks
+ * nothing here.
+ */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import type { Socket } from 'node:net'
@@ -10,21 +13,33 @@ import { ClientContext } from './gss.ts'
 import { library } from './library.ts'
 import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts'
 
-/** The library tries each KDC of the realm for up to ten seconds. */
+/**
+ * The time limit for fetching tickets. The library tries each KDC of the realm for up to ten
+ * seconds.
+ */
 const KDC_LIMIT_MS = 60_000
-/** A ticket is renewed after this share of its life. The KDC may be down for the rest. */
+/**
+ * A ticket is renewed after this share of its lifetime, so that the KDC can be down for the
+ * remainder.
+ */
 const RENEWAL_SHARE = 0.25
-/** The library counts whole seconds, and would ask the KDC for a ticket that has just ended. */
+/**
+ * A ticket isn't used this close to its end. The library counts whole seconds, and would block to
+ * ask the KDC for a new one.
+ */
 const LAST_MS = 2000
 const RETRY_FIRST_MS = 1000
 const RETRY_MAX_MS = 30_000
-/** A server that refuses new tickets too must not cause a process for each attempt. */
+/**
+ * The pause after a server has refused a new ticket too, so that not every attempt starts a
+ * process.
+ */
 const REFUSED_REST_MS = 10_000
 
 /** What is known about one service. Times are monotonic. */
 class Entry {
   ticket: Ticket | undefined = undefined
-  /** Why the last attempt has brought no ticket; undefined: it has brought one. */
+  /** Why the last attempt failed, or undefined if it brought a ticket. */
   failure: string | undefined = undefined
   renewAtMs = 0
   /** The earliest time for another attempt. */
@@ -43,7 +58,7 @@ class Entry {
     return this.valid === undefined || nowMs >= this.renewAtMs
   }
 
-  /** An old ticket stays until there is a new one. */
+  /** Records the result of an attempt. The old ticket is kept until there is a new one. */
   take(result: TicketResponse[number]): void {
     const nowMs = performance.now()
     this.attempt = undefined
@@ -75,7 +90,9 @@ export class Tickets {
     this.#report = report
   }
 
-  /** Asks the KDC for those of these tickets that are missing or due, and does not wait. */
+  /**
+   * Starts fetching the tickets that are missing or due for renewal, without waiting for the KDC.
+   */
   renew(services: readonly string[]): void {
     const due = [...new Set(services)].filter(service => this.#entryOf(service).isDue)
     if (due.length === 0) return
@@ -90,7 +107,10 @@ export class Tickets {
     for (const service of due) this.#entryOf(service).attempt = attempt
   }
 
-  /** Begins a log-in. Waits for the KDC only without a valid ticket. Rejects with KerberosError. */
+  /**
+   * Begins a log-in. Waits for the KDC only if there is no valid ticket. Rejects with
+   * KerberosError.
+   */
   async open(service: string): Promise<Opening> {
     const entry = this.#entryOf(service)
     this.renew([service])
@@ -103,7 +123,7 @@ export class Tickets {
     return GssapiClient.open(new ClientContext(ticket.tickets, ticket.service), refused)
   }
 
-  /** Returns whether a new ticket is on its way. */
+  /** Replaces a ticket that a server has refused. Returns whether a new ticket is being fetched. */
   #replace(service: string): boolean {
     const entry = this.#entryOf(service)
     const nowMs = performance.now()
@@ -123,13 +143,19 @@ export class Tickets {
   }
 }
 
-/** Beside this file in the sources. In dist/, its folder is beside those of all bundles. */
+/**
+ * Returns the path of the ticket program. In the sources it is next to this file, and in dist/ it
+ * has its own folder next to the other bundles.
+ */
 function program(): string {
   const source = join(import.meta.dirname, 'ticket-process.ts')
   return existsSync(source) ? source : join(import.meta.dirname, '../kerberos/ticket-process.js')
 }
 
-/** Never rejects. The process does not keep this one alive, and ends with it. */
+/**
+ * Runs the ticket program, and never rejects. The child process doesn't keep this process alive,
+ * and ends with it.
+ */
 async function request(wanted: TicketRequest): Promise<TicketResponse> {
   try {
     return JSON.parse(await outputOf([program(), JSON.stringify(wanted)])) as TicketResponse
@@ -140,7 +166,8 @@ async function request(wanted: TicketRequest): Promise<TicketResponse> {
 
 function outputOf(args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    // Options such as a debugger's port or a tracing agent are meant for this process.
+    // Don't pass on options such as a debugger's port or a tracing agent, which are meant for this
+    // process.
     const env = { ...process.env, NODE_OPTIONS: '' }
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     child.on('error', reject)

@@ -1,6 +1,6 @@
 /**
- * Finds the API server and the credentials for it. In a pod, both are mounted files, read
- * here: the Kubernetes client library, which knows every other way, needs more memory than the
+ * Finds the API server and the credentials for it. In a pod, we read them from the mounted files
+ * ourselves. The Kubernetes client library handles all other cases, but needs more memory than the
  * rest of the operator.
  */
 import { X509Certificate } from 'node:crypto'
@@ -14,8 +14,8 @@ import { proxyFor } from './proxy.ts'
 export interface Account {
   readonly server: URL
   /**
-   * Headers and certificates that authenticate a call. They may change between two calls. An
-   * agent among them makes the connections, for example through a proxy.
+   * Headers and certificates that authenticate a call. They may change between two calls. They may
+   * include an HTTP agent, for example one that uses a proxy.
    */
   readonly credentials: () => Promise<RequestOptions>
 }
@@ -40,8 +40,9 @@ export async function findAccount(
 }
 
 /**
- * Undefined outside a pod, or if KUBECONFIG names another account. A pod reaches the API server
- * directly: its HTTPS_PROXY is for servers outside the cluster.
+ * Returns the pod's service account. Returns undefined outside a pod, or if KUBECONFIG names
+ * another account. A pod reaches the API server directly: its HTTPS_PROXY is for servers outside
+ * the cluster.
  */
 export function podAccount(
   env: Environment,
@@ -68,7 +69,10 @@ export function podAccount(
   }
 }
 
-/** Supports all that kubectl does: files, certificates, login programs, proxies. */
+/**
+ * Loads an account from a kubeconfig, with everything that kubectl supports: files, certificates,
+ * login programs and proxies.
+ */
 async function configuredAccount(env: Environment): Promise<Account> {
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
@@ -96,8 +100,8 @@ async function configuredAccount(env: Environment): Promise<Account> {
 type Pair = Pick<RequestOptions, 'cert' | 'key'>
 
 /**
- * A renewal writes two files, one after the other. Like kubectl, the account uses the old
- * certificate until the new one and its key match.
+ * A client certificate that may be renewed. A renewal writes two files, one after the other. Like
+ * kubectl, the account uses the old certificate until the new one and its key match.
  */
 class ClientCertificate {
   #last: Pair = {}

@@ -9,7 +9,10 @@ import { type Answer, errorOf, KubeError } from '../errors.ts'
 import { type Account, identityOf } from './account.ts'
 import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
 
-/** For calls only. Watches would occupy these connections for ever. */
+/**
+ * The connection limit for ordinary calls. Watches don't share these connections, which they would
+ * occupy forever.
+ */
 const SOCKETS_MAX = 16
 
 export interface Timeouts {
@@ -27,7 +30,7 @@ interface Call {
   readonly body?: unknown
   readonly type?: string | undefined
   readonly timeoutMs: number
-  /** It is not sent again after a pause. */
+  /** If true, the call is never retried after a pause. */
   readonly isSentOnce?: boolean
   /** Ends a watch. */
   readonly signal?: AbortSignal
@@ -39,7 +42,7 @@ export class ApiServer {
   #agent: Agent | HttpAgent | undefined
   /** Connection options of the agent. When they change, a new agent is made. */
   #identity = ''
-  /** The API server has answered at least once. */
+  /** True once the API server has answered at least once. */
   hasAnswered: boolean = false
 
   constructor(account: Account, timeouts: Timeouts) {
@@ -140,11 +143,11 @@ export class ApiServer {
     }
   }
 
-  /** All calls share one agent, to reuse connections. */
+  /** Returns the agent that all calls share, so that connections are reused. */
   #agentFor(options: RequestOptions): Agent | HttpAgent {
     const identity = identityOf(options)
     if (this.#agent === undefined || identity !== this.#identity) {
-      // Calls of the old agent continue to their end.
+      // Calls that are using the old agent can still finish.
       this.#agent = this.#newAgent(options)
       this.#identity = identity
     }
@@ -159,7 +162,7 @@ export class ApiServer {
   }
 }
 
-/** The result of one attempt. With a pause, the call may be retried. */
+/** The result of one attempt. If `pauseMs` is set, the call may be retried after that time. */
 type Outcome = { readonly pauseMs: number | undefined } & (
   | { readonly response: IncomingMessage }
   | { readonly error: Error }

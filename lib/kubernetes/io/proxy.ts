@@ -42,7 +42,7 @@ function isExcepted(host: string, port: string, exceptions: string): boolean {
     .some(each => each === '*' || isInRange(host, each) || isNamed(host, port, each))
 }
 
-/** `10.0.0.0/8` */
+/** Whether a host is in a CIDR range such as `10.0.0.0/8`. */
 function isInRange(host: string, range: string): boolean {
   const [address = '', bits = ''] = range.split('/')
   const version = isIP(address)

@@ -4,7 +4,10 @@
 interface Failure {
   readonly method: string
   readonly error: NodeJS.ErrnoException
-  /** The connection had served earlier calls, so it was closed before this call arrived. */
+  /**
+   * True if the connection had served earlier calls. It was then probably closed before this call
+   * arrived.
+   */
   readonly isReused: boolean
 }
 
@@ -15,16 +18,16 @@ const RESET_PAUSE_MS = 1000
 
 const RESETS: readonly (string | undefined)[] = ['ECONNRESET', 'EPIPE']
 
-/** The pause that an overloaded API server asks for; undefined: it asks for none. */
+/** Returns the pause that an overloaded API server asks for, or undefined if it asks for none. */
 export function pauseAskedFor(status: number, retryAfter: string | undefined): number | undefined {
   if (status !== 429 && status < 500) return undefined
   return /^\d{1,6}$/.test(retryAfter ?? '') ? Number(retryAfter) * 1000 : undefined
 }
 
-/** The pause before a retry; undefined: the caller gets the error. */
+/** Returns how long to wait before a retry, or undefined if the call must fail. */
 export function pauseAfter({ method, error, isReused }: Failure): number | undefined {
   if (!RESETS.includes(error.code)) return undefined
   if (isReused) return 0
-  // Other calls may have been executed.
+  // Retry only reads, because any other call may already have been executed.
   return method === 'GET' ? RESET_PAUSE_MS : undefined
 }

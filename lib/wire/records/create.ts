@@ -17,8 +17,8 @@ export class CreateTxn {
   readonly acl: readonly Acl[]
   readonly ephemeral: boolean
   /**
-   * The parent's count of creations, including this one. -1 (in logs of 3.4): the current count
-   * plus one.
+   * The parent's count of creations, including this one. Logs of 3.4 have -1, which means the
+   * current count plus one.
    */
   readonly parentCVersion: number
   /** Milliseconds; 0 unless type is createTtl. */

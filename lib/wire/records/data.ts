@@ -13,7 +13,7 @@ export interface Acl {
   readonly id: Id
 }
 
-/** Fields in the order of the wire; 68 bytes. */
+/** The metadata of a znode. The fields are in wire order, and take 68 bytes. */
 export interface Stat {
   readonly czxid: bigint
   readonly mzxid: bigint
@@ -98,7 +98,7 @@ const lastRead = new RepeatedList<Acl>()
 const lastReadRaw = new RepeatedList<RawAcl>()
 const lastWritten = new RepeatedList<Acl>()
 
-/** A list, or null. The open ACL, which nearly all znodes have, is always the same object. */
+/** Reads an ACL, or null. The open ACL, which nearly all znodes have, is always the same object. */
 export function readAcls(reader: Reader): readonly Acl[] | null {
   return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_ACL : lastRead.read(reader, readAcl)
 }

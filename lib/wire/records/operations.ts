@@ -32,7 +32,7 @@ interface Records {
   readonly getAllChildrenNumber: [proto.PathOnly, number]
   readonly sync: [proto.PathOnly, Text]
   readonly ping: [object, void]
-  /** Only in a multi. */
+  /** A check is valid only inside a multi. */
   readonly check: [proto.PathVersion, void]
   readonly multi: [MultiRequest, readonly proto.MultiResult[]]
   readonly multiRead: [MultiRequest, readonly proto.MultiResult[]]

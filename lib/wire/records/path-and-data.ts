@@ -12,16 +12,17 @@ interface Source {
 }
 
 /**
- * A path and the value behind it, as create and setData have them in requests, log entries and
- * packets. Most operations need neither a string nor an array of them, so both are made on demand.
+ * A path and the value that follows it, as create and setData have them in requests, log entries
+ * and packets. Most operations need neither a string nor an array of them, so both are made on
+ * demand.
  */
 export class PathAndData {
   readonly bytes: Uint8Array
   readonly view: DataView
   readonly pathStart: number
-  /** -1 for null, which only a request may have. */
+  /** The length of the path, or -1 for a null path, which only a request can have. */
   readonly pathLength: number
-  /** -1 for null. */
+  /** The length of the data, or -1 for null. */
   readonly dataLength: number
   #path: string | undefined = undefined
 
@@ -37,7 +38,7 @@ export class PathAndData {
     return this.pathStart + Math.max(0, this.pathLength) + 4
   }
 
-  /** '' for null. */
+  /** The path as a string. A null path gives ''. */
   get path(): string {
     const { bytes, pathStart, pathLength } = this
     return (this.#path ??= decodeUtf8(bytes, pathStart, pathStart + Math.max(0, pathLength)))
@@ -62,7 +63,10 @@ export class PathAndData {
 
 const copies = new RecordWriter()
 
-/** Copies the bytes unless they stay. Throws JuteError. */
+/**
+ * Reads a path and its value. The bytes are copied unless the reader's `bytesStay` is true. Throws
+ * JuteError.
+ */
 export function readPathAndData(reader: Reader): PathAndData {
   const start = reader.position
   const pathLength = reader.range()

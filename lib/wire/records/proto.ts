@@ -16,7 +16,7 @@ export interface Codec<T> {
 
 type Fields<T> = { readonly [K in keyof T]-?: Codec<T[K]> }
 
-/** The fields of a record in the order of the wire. */
+/** Builds the codec of a record from its fields, which must be in wire order. */
 function record<T extends object>(fields: Fields<T>): Codec<T> {
   const names = Object.keys(fields) as (keyof T)[]
   return {
@@ -53,7 +53,10 @@ const acls: Codec<readonly RawAcl[] | null> = vector({
   write: (writer, acl) => writer.int(acl.perms).string(acl.scheme).string(acl.id),
 })
 
-/** Clients before 3.4 and go-zookeeper do not send this byte and do not receive it: undefined. */
+/**
+ * An optional last byte. Clients before 3.4 and go-zookeeper neither send nor receive it, and it is
+ * then undefined.
+ */
 const lastBoolean: Codec<boolean | undefined> = {
   read: reader => (reader.remaining === 0 ? undefined : reader.boolean()),
   write: (writer, value) => {
@@ -120,7 +123,7 @@ export const watcherEvent: Codec<WatcherEvent> = record<WatcherEvent>({
   path: string,
 })
 
-/** create, create2 and createContainer. */
+/** The request of create, create2 and createContainer. */
 export interface CreateRequest {
   readonly path: string | null
   readonly data: Uint8Array | null
@@ -151,7 +154,7 @@ export const create2Response: Codec<Create2Response> = record<Create2Response>({
   stat,
 })
 
-/** delete and check. */
+/** The request of delete and check. */
 export interface PathVersion {
   readonly path: string | null
   readonly version: number
@@ -159,7 +162,7 @@ export interface PathVersion {
 
 export const pathVersion: Codec<PathVersion> = record<PathVersion>({ path: string, version: int })
 
-/** exists, getData, getChildren and getChildren2. */
+/** The request of exists, getData, getChildren and getChildren2. */
 export interface PathWatch {
   readonly path: string | null
   readonly watch: boolean
@@ -191,14 +194,17 @@ export const setAclRequest: Codec<SetAclRequest> = record<SetAclRequest>({
   version: int,
 })
 
-/** getAcl, sync, getAllChildrenNumber and deleteContainer; the responses to create and sync. */
+/**
+ * The request of getAcl, sync, getAllChildrenNumber and deleteContainer, and the response to create
+ * and sync.
+ */
 export interface PathOnly {
   readonly path: string | null
 }
 
 export const pathOnly: Codec<PathOnly> = record<PathOnly>({ path: string })
 
-/** getData and reconfig. */
+/** The response to getData and reconfig. */
 export interface DataResponse {
   readonly data: Uint8Array | null
   readonly stat: Stat
@@ -223,7 +229,10 @@ export const children2Response: Codec<Children2Response> = record<Children2Respo
   stat,
 })
 
-/** checkWatches and removeWatches (a watcher type), addWatch (a mode). */
+/**
+ * The request of checkWatches and removeWatches, where the number is a watcher type, and of
+ * addWatch, where it is a mode.
+ */
 export interface PathType {
   readonly path: string | null
   readonly type: number
@@ -271,7 +280,7 @@ export const authRequest: Codec<AuthRequest> = record<AuthRequest>({
   auth: buffer,
 })
 
-/** Both directions of SASL. */
+/** The request and the response of a SASL step. */
 export interface SaslToken {
   readonly token: Uint8Array | null
 }

@@ -35,16 +35,22 @@ export const PacketType = {
   ackEpoch: 18,
   informAndActivate: 19,
   handOver: 64,
-  /** SNAP whose tree follows in zstd blocks: `int length, bytes` each, length 0 at the end. */
+  /**
+   * A SNAP whose tree follows in zstd blocks. Each block is `int length, bytes`, and a length of 0
+   * ends them.
+   */
   compressedSnap: 65,
   /**
-   * Packets of a history, in the same blocks as a compressed SNAP; the zxid is that of the last
-   * one.
+   * Several packets of a history, in blocks like those of a compressed SNAP. The zxid is that of
+   * the last packet.
    */
   compressedHistory: 66,
-  /** Precedes DIFF, TRUNC and SNAP: the learner compares its history with this. */
+  /**
+   * Sent before DIFF, TRUNC and SNAP, so that the learner can check that it shares the leader's
+   * history.
+   */
   ancestry: 67,
-  /** Instead of LEADERINFO: another process with the learner's id is connected. */
+  /** Sent instead of LEADERINFO if another process with the learner's id is already connected. */
   idInUse: 68,
 } as const
 export type PacketType = (typeof PacketType)[keyof typeof PacketType]
@@ -59,9 +65,9 @@ export function packetName(type: number): string {
 }
 
 export interface QuorumPacket {
-  /** Usually a PacketType; a peer may send anything. */
+  /** The PacketType, or any other number that a peer has sent. */
   readonly type: number
-  /** Meaning depends on type; -1 where unused. */
+  /** The meaning of the zxid depends on the type. It is -1 if the type doesn't use it. */
   readonly zxid: Zxid
   readonly data: Uint8Array | null
   readonly authinfo: readonly Id[] | null
@@ -80,13 +86,16 @@ export function isLowOnSpace({ authinfo }: QuorumPacket): boolean {
   return authinfo?.some(({ scheme, id }) => scheme === own?.scheme && id === own.id) === true
 }
 
-/** Limit of the identities in a packet, because an incomplete packet stays in memory. */
+/** The size limit for the identities in a packet, because an incomplete packet stays in memory. */
 export const AUTHINFO_MAX_BYTES: number = 1 << 20
 
-/** Type, zxid and the length of the data. */
+/** The size of the type, the zxid and the length of the data. */
 export const PACKET_FIXED_BYTES = 16
 
-/** If `takeData` is given, it is called at the place of the data, which is then not written. */
+/**
+ * Writes a packet. If `takeData` is given, it is called where the data belongs, and the data itself
+ * isn't written.
+ */
 export function writeQuorumPacket(
   writer: Writer,
   packet: QuorumPacket,
@@ -110,41 +119,43 @@ export const LEARNER_PROTOCOL_VERSION = 0x10000
 
 /** A learner's description of itself in FOLLOWERINFO and OBSERVERINFO. */
 interface LearnerInfo {
-  /** Negative or Long.MAX_VALUE for an observer without an id. */
+  /** The learner's id. An observer without an id sends a negative number or Long.MAX_VALUE. */
   readonly serverId: bigint
   readonly protocolVersion: number
   /** Version of the learner's committed configuration. */
   readonly configVersion: bigint
   /** Bits of Feature; 0 if the bytes are absent, as from Apache members. */
   readonly features: number
-  /** Identity of the ensemble that the learner's data belongs to; 0: unknown. */
+  /** The id of the ensemble that the learner's data belongs to, or 0 if it is unknown. */
   readonly ensembleId: bigint
-  /** A random number of the learner's process; 0 or absent: unknown. */
+  /** A random number that identifies the learner's process. It is 0 or absent if unknown. */
   readonly processId?: bigint
 }
 
 /**
- * Abilities of zkcluster members beyond 3.9. The bits follow the fields of LearnerInfo and
- * LEADERINFO that Apache reads. Apache ignores bytes there.
+ * The protocol extensions that zkcluster members have in addition to Apache 3.9. The bits follow
+ * the fields of LearnerInfo and LEADERINFO that Apache reads. Apache ignores bytes there.
  */
 export const Feature = {
-  /** Understands HANDOVER. */
+  /** The member understands HANDOVER. */
   handOver: 1,
-  /** Reads compressed snapshots. */
+  /** The member can read compressed snapshots. */
   compressedSnap: 2,
   /** Sent by a learner whose log could not be truncated: only a snapshot can repair it. */
   snapshotOnly: 4,
-  /** Reads compressed histories. */
+  /** The member can read compressed histories. */
   compressedDiff: 8,
-  /** An ACK or a COMMIT also covers all those due before it. */
+  /** One ACK or COMMIT may also stand for all earlier ones that are due. */
   runs: 16,
-  /** Reads ANCESTRY, and stores the identity of its ensemble. */
+  /** The member understands ANCESTRY, and stores the id of its ensemble. */
   ancestry: 32,
-  /** Compares transactions by the checksum of their TxnHeader, in ANCESTRY and in terms. */
+  /**
+   * The member compares transactions by the checksum of their TxnHeader, in ANCESTRY and in terms.
+   */
   headerChecksum: 1024,
 } as const
 
-/** Data of FOLLOWERINFO and OBSERVERINFO. Throws JuteError. */
+/** Decodes the data of FOLLOWERINFO and OBSERVERINFO. Throws JuteError. */
 export function readLearnerInfo(data: Uint8Array): LearnerInfo {
   const reader = new Reader(data)
   return {
@@ -171,11 +182,11 @@ export function encodeLearnerInfo(info: LearnerInfo): Uint8Array {
 
 /** Data of ANCESTRY. */
 export interface Ancestry {
-  /** Identity of the leader's ensemble; 0: it has none yet. */
+  /** The id of the leader's ensemble, or 0 if it has none yet. */
   readonly ensembleId: bigint
-  /** Identifies the transaction with the packet's zxid (`ancestryChecksum`); 0: unknown. */
+  /** The `ancestryChecksum` of the transaction with the packet's zxid, or 0 if it is unknown. */
   readonly checksum: number
-  /** Version 0.1.0 sends none. */
+  /** The leader's disk report, which version 0.1.0 doesn't send. */
   readonly disk?: DiskReport | undefined
 }
 
@@ -191,7 +202,7 @@ export function readAncestry(data: Uint8Array): Ancestry {
   return { ensembleId: reader.long(), checksum: reader.int(), disk: readDiskReport(reader) }
 }
 
-/** Data of LEADERINFO. Throws JuteError. */
+/** Decodes the data of LEADERINFO. Throws JuteError. */
 export function readLeaderInfo(data: Uint8Array): { protocolVersion: number; features: number } {
   const reader = new Reader(data)
   return { protocolVersion: reader.int(), features: reader.remaining >= 4 ? reader.int() : 0 }
@@ -203,7 +214,10 @@ export function encodeLeaderInfo(features: number): Uint8Array {
   return writer.copy()
 }
 
-/** Data of ACKEPOCH: the learner's currentEpoch, or -1 if it had accepted the epoch before. */
+/**
+ * Decodes the data of ACKEPOCH, which is the learner's currentEpoch, or -1 if it had accepted the
+ * epoch before.
+ */
 export function readAckEpoch(data: Uint8Array): number {
   return new Reader(data).int()
 }
@@ -217,7 +231,10 @@ interface SessionTouch {
   readonly timeoutMs: number
 }
 
-/** Data of a PING reply: the sessions heard from since the last one. Throws JuteError. */
+/**
+ * Decodes the data of a PING reply, which lists the sessions that were active since the previous
+ * reply. Throws JuteError.
+ */
 export function readTouches(data: Uint8Array): SessionTouch[] {
   const reader = new Reader(data)
   const touches: SessionTouch[] = []
@@ -235,9 +252,15 @@ export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
 
 /** Data of REVALIDATE from a learner to the leader. */
 interface Revalidate extends SessionTouch {
-  /** False: the session does not move to the learner. Only a leader that grants leases reads it. */
+  /**
+   * False if the session only has to be confirmed, without moving to the learner. Only a leader
+   * that grants leases reads this field.
+   */
   readonly isMove: boolean
-  /** Without a move: the timeout restarts as of this long ago. Version 0.2 ignores it. */
+  /**
+   * How long ago the client was last heard from, if the session doesn't move. The timeout restarts
+   * from that moment. Version 0.2 ignores this field.
+   */
   readonly agoMs?: number
 }
 
@@ -287,7 +310,7 @@ export function readForwardedRequest(reader: Reader): ForwardedRequest {
 
 const requests = new RecordWriter()
 
-/** The record of the request is what the reader has left. */
+/** Encodes a REQUEST. The request's record is taken from the reader's remaining bytes. */
 export function encodeForwardedRequest(
   { session, cxid, opcode }: ForwardedRequest,
   { view, position, remaining }: Reader,
@@ -333,7 +356,7 @@ export function writeQuorumAuthPacket(writer: Writer, packet: QuorumAuthPacket):
 /** Versions of the initial message (quorum.md "Initial message"). */
 export const InitialVersion = { oneAddress: -65536n, addressList: -65535n } as const
 
-/** Long.MAX_VALUE: sent by an observer without an id. */
+/** The id that an observer without one sends, which is Java's Long.MAX_VALUE. */
 export const NAMELESS_ID = 0x7fff_ffff_ffff_ffffn
 
 /** Longest address string in an initial message. */
@@ -365,8 +388,9 @@ export function encodeInitialMessage(message: InitialMessage): Uint8Array {
 const TLS_HANDSHAKE = 0x16
 
 /**
- * The initial message at the start of `bytes` and its length; undefined while it is incomplete.
- * Throws JuteError for an unknown version, an unreasonable length, or TLS.
+ * Reads the initial message at the start of `bytes`, and returns it with its length. Returns
+ * undefined while the message is incomplete. Throws JuteError for an unknown version, an
+ * unreasonable length, or TLS.
  */
 export function readInitialMessage(
   bytes: Uint8Array,

@@ -13,7 +13,7 @@ export class RepeatedList<T> {
   readonly #encoded = new Writer()
   #list: readonly T[] | null = null
 
-  /** As `Reader.vector`. */
+  /** Like `Reader.vector`, but returns the remembered list if the bytes are the same. */
   read(reader: Reader, element: (reader: Reader) => T): readonly T[] | null {
     const { view, length } = this.#encoded
     const isUsable = this.#list !== null && length <= reader.maxField
@@ -24,7 +24,7 @@ export class RepeatedList<T> {
     return list
   }
 
-  /** As `Writer.vector`. The list must not change afterwards. */
+  /** Like `Writer.vector`. The list must not change afterwards. */
   write(writer: Writer, list: readonly T[], element: (writer: Writer, value: T) => void): void {
     if (list === this.#list) {
       writer.rawRange(this.#encoded.view, 0, this.#encoded.length)

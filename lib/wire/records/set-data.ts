@@ -6,10 +6,10 @@ type SetDataType = typeof OpCode.setData | typeof OpCode.reconfig
 
 /** A setData as it appears in requests, log entries and packets: path, value, version. */
 export class SetDataRecord {
-  /** A reconfig is a setData of /zookeeper/config with version -1. */
+  /** The operation. A reconfig is stored like a setData of /zookeeper/config with version -1. */
   readonly type: SetDataType
   readonly znode: PathAndData
-  /** In a request: the expected version; in a transaction: the version after it. */
+  /** The expected version in a request, or the resulting version in a transaction. */
   readonly version: number
 
   constructor(type: SetDataType, znode: PathAndData, version: number) {

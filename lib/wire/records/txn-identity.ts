@@ -1,7 +1,8 @@
 /**
- * Whether two log entries are the same transaction. Their bytes may differ, because Apache parses
- * each transaction and serializes it again for its log and for its learners (quorum.md "Forms of
- * one transaction"). Only the header is the same on every route: session, cxid, zxid, time and type.
+ * Decides whether two log entries are the same transaction. Their bytes may differ, because Apache
+ * parses each transaction and serializes it again for its log and for its learners (quorum.md
+ * "Forms of one transaction"). Only the header is the same on every route: session, cxid, zxid,
+ * time and type.
  */
 import { ADLER_START, adler32 } from '../../base/adler32.ts'
 import { isSameBytes } from '../../base/bytes.ts'
@@ -32,7 +33,7 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
 
 /**
  * Tests a checksum of a whole entry, which versions before 0.3.0 store and send. Returns undefined
- * if it does not match, but may belong to a form of the transaction that `entry` does not reveal.
+ * if the checksum doesn't match but might belong to an encoding that can't be derived from `entry`.
  */
 export function matchesAnyForm(
   entry: Uint8Array,
@@ -45,7 +46,7 @@ export function matchesAnyForm(
 export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
   if (entry === undefined) return 0
   if ((features & Feature.headerChecksum) !== 0) return checksumOf(headerOf(entry))
-  // An older learner would take another form of the transaction for another history.
+  // An older learner would mistake a different encoding of the transaction for a different history.
   return formsOf(entry) === undefined ? 0 : checksumOf(entry)
 }
 
@@ -61,8 +62,9 @@ export function matchesAncestry(
 }
 
 /**
- * The other forms that Apache can give this transaction. Undefined if they cannot be listed,
- * because Apache rewrites such a transaction or may have removed a part of this entry.
+ * Returns the other encodings that Apache can give this transaction. Returns undefined if they
+ * cannot be listed, because Apache rewrites such a transaction or may have removed a part of this
+ * entry.
  */
 function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const txn = parse(entry)
@@ -72,7 +74,8 @@ function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const withoutDigest = entry.subarray(0, -DIGEST_BYTES)
   if (body.type === OpCode.closeSession) {
     if (body.paths === null) return undefined
-    // With closeSessionTxn.enabled=false, Apache takes the start of the paths for the digest.
+    // With closeSessionTxn.enabled=false, Apache mistakes the start of the path list for the
+    // digest.
     return [withoutDigest, headerOf(entry), entry.subarray(0, HEADER_BYTES + DIGEST_BYTES)]
   }
   const isRewritten =

@@ -21,11 +21,11 @@ export interface SetAclTxn {
   readonly type: typeof OpCode.setAcl
   readonly path: string
   readonly acl: readonly Acl[]
-  /** aversion after this transaction. */
+  /** The znode's `aversion` after this transaction. */
   readonly version: number
 }
 
-/** Only inside a multi. */
+/** A version check, which occurs only inside a multi. */
 export interface CheckTxn {
   readonly type: typeof OpCode.check
   readonly path: string
@@ -41,8 +41,8 @@ export interface CreateSessionTxn {
 export interface CloseSessionTxn {
   readonly type: typeof OpCode.closeSession
   /**
-   * Null in logs written with closeSessionTxn.enabled=false: it then means everything that the
-   * session still owns.
+   * The ephemeral znodes to delete. Logs written with closeSessionTxn.enabled=false have null,
+   * which means all that the session still owns.
    */
   readonly paths: readonly string[] | null
 }
@@ -81,7 +81,7 @@ export interface Txn {
   readonly clientId: SessionId
   readonly cxid: number
   readonly zxid: Zxid
-  /** Wall clock of the leader, milliseconds. */
+  /** The leader's wall-clock time, in milliseconds. */
   readonly timeMs: number
   readonly body: TxnBody
   readonly digest: TxnDigest | null
@@ -115,7 +115,7 @@ function readMulti(reader: Reader): MultiTxn {
   return { type: OpCode.multi, txns: reader.vector(readInner) ?? [] }
 }
 
-/** Parts are read in place: each ends where its bytes end. */
+/** Reads one part of a multi in place, without copying its bytes. */
 function readInner(reader: Reader): SingleTxn {
   const type = reader.int()
   const length = reader.range()
