@@ -42,8 +42,8 @@ function healthChecks(): string {
 }
 
 /**
- * The YAML format of all manifests in the repository. kubectl and Helm read YAML 1.1, in which words
- * such as `Off` are booleans unless they are quoted.
+ * The YAML format of all manifests in the repository. kubectl and Helm read YAML 1.1, in which
+ * words such as `Off` are booleans unless they are quoted.
  */
 export function printYaml(value: unknown): string {
   return stringify(value, { lineWidth: 100, aliasDuplicateObjects: false, compat: 'yaml-1.1' })
