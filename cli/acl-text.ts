@@ -4,7 +4,10 @@ import { LETTERS } from '../client/subtree/znode-json.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { CommandError } from './errors.ts'
 
-/** Throws CommandError if any part is invalid, instead of applying only the others. */
+/**
+ * Parses permission letters. Throws CommandError if any of them is invalid, instead of applying
+ * only the valid ones.
+ */
 export function parsePerms(text: string): number {
   let perms = 0
   for (const sign of text) {
@@ -17,7 +20,7 @@ export function parsePerms(text: string): number {
   return perms
 }
 
-/** Throws CommandError. */
+/** Parses an ACL. Throws CommandError if it is invalid. */
 export function parseAcl(text: string): readonly AclEntry[] {
   return text.split(',').map(part => {
     const first = part.indexOf(':')

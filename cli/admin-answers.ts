@@ -1,7 +1,7 @@
 /** The state of a member, as its AdminServer reports it, in the terms of `srvr`. */
 import { type AdminAnswers, monitorMode, readZabState } from '../lib/wire/admin-answers.ts'
 
-/** The role, with the names of `srvr`. Without a quorum there is none. */
+/** Returns the member's role as `srvr` would name it. A member without a quorum has none. */
 export function reportedRole({ monitor }: AdminAnswers): string {
   return monitorMode(monitor) ?? 'not serving'
 }
@@ -10,7 +10,7 @@ export function reportedZxid({ zabState }: AdminAnswers): bigint | undefined {
   return zxidFrom(readZabState(zabState).lastZxid)
 }
 
-/** Undefined if this is no zxid such as `0x10000002a`. */
+/** Parses a zxid such as `0x10000002a`. Returns undefined for anything else. */
 export function zxidFrom(text: unknown): bigint | undefined {
   return typeof text === 'string' && /^0x[0-9a-f]{1,16}$/i.test(text) ? BigInt(text) : undefined
 }

@@ -42,12 +42,12 @@ export interface ClusterMember {
   readonly connections: number | null
   /** Why the member does not trust its disk. */
   readonly refusal: string | null
-  /** The member itself was asked. Otherwise the values are those that the operator has seen. */
+  /** True if the member itself answered. Otherwise the values come from the operator. */
   readonly isAsked: boolean
 }
 
 export interface ClusterStatus {
-  /** What the first member says that hears a second ensemble. */
+  /** The first report from a member that has detected a second ensemble. */
   readonly split?: string
   readonly summary: string
   readonly members: readonly ClusterMember[]
@@ -57,7 +57,10 @@ export interface ClusterStatus {
   readonly gap: string | null
 }
 
-/** `answers` holds those of the AdminServers, by pod, as far as members could be queried. */
+/**
+ * Combines the operator's report with the AdminServers' answers. `answers` has an entry for each
+ * pod that could be queried.
+ */
 export function clusterStatus(
   { summary = '', conditions = [], members = [] }: ClusterReport,
   answers: ReadonlyMap<string, AdminAnswers>,
@@ -107,7 +110,7 @@ function isGood({ type, status }: ClusterCondition): boolean {
   return status === (BAD.has(type) ? 'False' : 'True')
 }
 
-/** Good conditions are only counted, not listed. */
+/** Formats the status. Healthy conditions are only counted, not listed. */
 export function clusterText({ summary, members, conditions, gap, split }: ClusterStatus): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
     const cells = [id, pod, role, isVoter ? 'yes' : 'no', isReady ? 'yes' : 'no']

@@ -12,14 +12,14 @@ export interface CommandArgs {
   readonly values: ReadonlyMap<string, string>
 }
 
-/** Each call reads the file from its beginning. */
+/** The text of a file. Each call reads it again from the beginning. */
 export type FileText = () => AsyncIterable<string> | Iterable<string>
 
 /** The environment of a command. */
 export interface World extends Job {
-  /** The program is zkCli.sh. */
+  /** True if the program runs as zkCli.sh. */
   readonly isClassic: boolean
-  /** The znode that relative paths begin at. Undefined: all paths are full paths. */
+  /** The znode that relative paths start from. If it is undefined, all paths must be absolute. */
   readonly here: string | undefined
   /** Asks a user on a terminal, and rejects unless the answer is yes. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
@@ -35,7 +35,9 @@ export interface World extends Job {
   readonly readBytes: (path: string) => Promise<Uint8Array>
   /** Opens a file of any size. It is closed at the end. */
   readonly openText: (path: string) => Promise<FileText>
-  /** Writes to a new file that only this user can read, or prints the text. */
+  /**
+   * Writes the text to a new file that only this user can read, or prints it if there is no path.
+   */
   readonly write: (path: string | undefined, text: AsyncIterable<string>) => Promise<void>
   /**
    * Connects to another ensemble with the same credentials. The connection is closed at the end.
@@ -44,13 +46,16 @@ export interface World extends Job {
 }
 
 export interface Result {
-  /** The text to print, without the last newline. Undefined: nothing is printed. */
+  /** The text to print, without its final newline. If it is undefined, nothing is printed. */
   readonly text?: string | undefined
-  /** The value behind `text`, for files and programs. `isExact`: the user wants only the bytes. */
+  /**
+   * The raw value that `text` shows, for files and programs. `isExact` says that the user wants
+   * only these bytes.
+   */
   readonly value?: { readonly bytes: Uint8Array; readonly isExact: boolean } | undefined
   /** The value that `--json` prints. */
   readonly json?: unknown
-  /** The command has printed its result itself, piece by piece. */
+  /** True if the command has printed its result itself, piece by piece. */
   readonly isPrinted?: boolean
   readonly exitCode?: number
 }
@@ -65,7 +70,7 @@ export interface Command {
   readonly words: readonly [number, number]
   /** Index of the word that is a path, which may be relative. */
   readonly pathAt?: number
-  /** Without that word, the command takes the znode that `cd` has chosen. */
+  /** If true, the path defaults to the znode that `cd` has chosen. */
   readonly isHereByDefault?: boolean
   readonly run: (given: CommandArgs, world: World) => Promise<Result>
 }

@@ -3,7 +3,7 @@ import { type Form, spelledOptions } from './help.ts'
 
 export const SHELLS = ['bash', 'zsh'] as const
 
-/** `program` has the options that come before the command. */
+/** Returns the script for a shell. `program` has the options that come before the command. */
 export function completionScript(
   shell: (typeof SHELLS)[number],
   program: Form,

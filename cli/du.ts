@@ -10,7 +10,7 @@ import { tableOf } from './table.ts'
 
 export interface Size {
   readonly znodes: number
-  /** Paths and values, as the metric `approximate_data_size` counts. */
+  /** The size of paths and values, counted like the metric `approximate_data_size`. */
   readonly bytes: number
   /** Bytes that a member needs for the znodes, their paths, values and ACLs. */
   readonly memory: number
@@ -21,10 +21,10 @@ interface Row extends Size {
 }
 
 export interface DuOptions {
-  /** Rows of each list. */
+  /** The number of rows in each list. */
   readonly rows: number
   readonly by: keyof Size
-  /** Lists only subtrees down to this level, but each of them. */
+  /** If set, all subtrees down to this level are listed, and none below it. */
   readonly depth: number | undefined
 }
 
@@ -38,9 +38,11 @@ export interface Usage extends Row {
   }[]
 }
 
-/** A subtree with this part in one child only leads to that child, which has the row instead. */
+/**
+ * If one child has at least this share of a subtree, the child gets the row instead of the subtree.
+ */
 const MOSTLY = 0.9
-/** A table shows both ends of a longer path. */
+/** Longer paths are shortened in the middle. */
 const PATH_MAX_LENGTH = 300
 
 /** The row that stands for a subtree so far. An ancestor may still replace it. */
@@ -55,7 +57,7 @@ interface Candidate {
 interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
   readonly level: number
   readonly children: number
-  /** That of the largest child with children. */
+  /** The candidate of the largest child that has children. */
   largest?: Candidate
 }
 
@@ -108,7 +110,10 @@ export async function measure(
   return { ...total, subtrees: subtrees.items, values: values.items, childLists: lists.items }
 }
 
-/** Adds the candidate of the largest child to `subtrees` if that keeps a row of its own. */
+/**
+ * Returns the candidate for a znode. If its largest child deserves a row of its own, that is added
+ * to `subtrees`.
+ */
 function candidateFor(
   row: Row,
   { largest, children }: Sum,

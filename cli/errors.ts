@@ -4,7 +4,7 @@ import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
 import { shownJson, shownName } from '../lib/base/shown.ts'
 
 export const EXIT_FAILED = 1
-/** A walk has left out znodes that the user may not read. */
+/** The exit code after a walk has skipped znodes that the user may not read. */
 export const EXIT_SKIPPED = 3
 /** The exit code of shells after Ctrl-C. */
 export const EXIT_STOPPED = 130
@@ -32,7 +32,7 @@ export function stopped(advice?: string): CommandError {
   return new CommandError('Stopped', advice, EXIT_STOPPED)
 }
 
-/** Adds what a command had done when it failed, and how to go on. */
+/** Adds what a command had done when it failed, and how to continue. */
 export function withOutcome(error: unknown, outcome: string, next?: string): CommandError {
   const { message, advice, exitCode, request } = commandError(error)
   const both = [advice, next].filter(each => each !== undefined).join('; then ')
@@ -86,7 +86,7 @@ const ADVICE: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   newConfigNoQuorum: 'start the new members first and wait until they follow',
 }
 
-/** What the codes of the system mean for a file that the user named. */
+/** Explanations of system error codes, for files that the user has named. */
 const FILE_FAULTS: ReadonlyMap<unknown, string> = new Map([
   ['ENOENT', 'no such file or folder'],
   ['EEXIST', 'the file already exists and was not overwritten'],

@@ -9,10 +9,16 @@ const ACL_ENTRY_BYTES = 340
 const ACL_CHARACTER_BYTES = 4
 
 export class Footprints {
-  /** Hashes of 30 bits, because a tree may have a million lists. A rare collision omits one. */
+  /**
+   * The hashes of the ACLs seen so far. They have 30 bits to save memory, so a rare collision
+   * leaves an ACL uncounted.
+   */
   readonly #acls = new Set<number>()
 
-  /** Members store each ACL once, so it counts only for the first znode that has it. */
+  /**
+   * Returns the memory of one znode. Members store each ACL once, so it counts only for the first
+   * znode that has it.
+   */
   of(pathBytes: number, dataBytes: number, acl: readonly AclEntry[]): number {
     return ZNODE_BYTES + blockBytes(pathBytes) + blockBytes(dataBytes) + this.#aclBytes(acl)
   }

@@ -4,14 +4,17 @@ import { CommandError } from './errors.ts'
 
 const INT_MAX = 0x7fff_ffff
 
-/** Throws CommandError. */
+/** Parses an integer argument. Throws CommandError if it is invalid or out of range. */
 export function integerOf(what: string, text: string, min: number, max: number = INT_MAX): number {
   const value = /^[+-]?\d{1,16}$/.test(text) ? Number(text) : Number.NaN
   if (value >= min && value <= max) return value
   throw new CommandError(`${what} is ${text}`, `expected a whole number from ${min} to ${max}`)
 }
 
-/** The first choice is the default. Throws CommandError. */
+/**
+ * Reads an option with fixed choices, of which the first is the default. Throws CommandError for
+ * any other value.
+ */
 export function choiceOf<const T extends string>(
   what: string,
   text: string | undefined,

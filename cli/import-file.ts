@@ -11,7 +11,9 @@ import { CommandError, commandError } from './errors.ts'
 import { parseZnode } from './import-entry.ts'
 import { JsonPieces, type Keys, type Piece } from './json-pieces.ts'
 
-/** Converts a piece of the file. Undefined: it is no znode to import. */
+/**
+ * Converts a piece of the file to a znode, or returns undefined if the piece isn't one to import.
+ */
 type Convert = (piece: Piece) => Znode | undefined
 
 const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothing was changed'
@@ -52,13 +54,16 @@ async function* piecesOf(text: FileText): AsyncGenerator<readonly Piece[]> {
   }
 }
 
-/** In each format, a piece is at most one znode. */
+/**
+ * Whether the value at these keys is split further. In every format, a piece holds at most one
+ * znode.
+ */
 function isEntered(keys: Keys): boolean {
   if (typeof keys[0] === 'number') return keys.at(-1) !== 'h'
   return keys.length === 0 || (keys.length === 1 && keys[0] === 'znodes')
 }
 
-/** Reads as far as is needed to know the format. */
+/** Reads just enough of the file to detect its format, and returns the converter for it. */
 async function converterOf(text: FileText, to: string | undefined): Promise<Convert> {
   let [format, path]: unknown[] = []
   for await (const pieces of piecesOf(text)) {
@@ -98,7 +103,10 @@ interface ZkShellZnode {
   }[]
 }
 
-/** One object with full paths as names (`JSONProxy` in zk_shell/copy_util.py of zk-shell). */
+/**
+ * Converts zk-shell's format, which is one object with full paths as names (`JSONProxy` in
+ * zk_shell/copy_util.py of zk-shell).
+ */
 function fromZkShell(top: string, to: string | undefined): Convert {
   return ({ keys: [key], value }) => {
     const path = String(key)
@@ -134,9 +142,9 @@ interface ZooNavigatorZnode {
 }
 
 /**
- * A list of trees: "h" is a znode, "t" the trees of its children. The paths begin with the name of
- * the tree, which is imported below a parent (`JsonCofree` and `JsonZNodeExport` in
- * zoonavigator-api).
+ * Converts ZooNavigator's format, which is a list of trees. "h" is a znode, and "t" has the trees
+ * of its children. The paths begin with the name of the tree, which is imported below a parent
+ * (`JsonCofree` and `JsonZNodeExport` in zoonavigator-api).
  */
 function fromZooNavigator(parent: string): Convert {
   return ({ keys, value }) => {
@@ -150,7 +158,10 @@ function fromZooNavigator(parent: string): Convert {
   }
 }
 
-/** Both programs write Base64. They also export /zookeeper, and ACLs with hidden hashes. */
+/**
+ * Converts a znode from zk-shell or ZooNavigator. Both write Base64, and both also export
+ * /zookeeper, and ACLs with hidden hashes.
+ */
 function foreignZnode(path: unknown, data: unknown, acl: unknown, top: string): Znode | undefined {
   const znode = parseZnode({ path, acl, ...(data === null ? { data } : { base64: data }) })
   if (!isCopied(znode.path, top)) return undefined

@@ -8,7 +8,9 @@ export interface Piece {
   readonly value: unknown
 }
 
-/** Far above the largest znode that servers are configured for. */
+/**
+ * The size limit of a piece, which is far above the largest znode that servers are configured for.
+ */
 const PIECE_MAX_LENGTH = 200_000_000
 
 const SIGN = /[^ \t\r\n]/g
@@ -19,12 +21,12 @@ type Expected = 'value' | 'first' | 'name' | 'colon' | 'comma' | 'nothing'
 
 export class JsonPieces {
   readonly #isEntered: (keys: Keys) => boolean
-  /** One for each open object or array. */
+  /** The current key in each open object or array. */
   readonly #keys: (string | number)[] = []
   #expected: Expected = 'value'
   #text = ''
 
-  /** `isEntered`: whether the object or array at these keys is cut into its values. */
+  /** `isEntered` decides whether the object or array at these keys is split into its values. */
   constructor(isEntered: (keys: Keys) => boolean) {
     this.#isEntered = isEntered
   }
@@ -49,7 +51,10 @@ export class JsonPieces {
     if (this.#expected !== 'nothing') throw new SyntaxError('the text ends too early')
   }
 
-  /** Reads one sign or value. Returns the position behind it, or -1 if more text is needed. */
+  /**
+   * Reads one punctuation mark or value. Returns the position after it, or -1 if more text is
+   * needed.
+   */
   #step(text: string, at: number, pieces: Piece[]): number {
     const keys = this.#keys
     const sign = text[at]

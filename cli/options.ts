@@ -1,7 +1,7 @@
 /** The options of a command. The parser, `help` and completion all read these declarations. */
 
 export interface Option {
-  /** The name of its value in `help`. Undefined: it takes no value. */
+  /** The name of the option's value in `help`, or undefined if it takes none. */
   readonly value?: string
   /** The values that completion offers. */
   readonly choices?: readonly string[]
@@ -9,7 +9,7 @@ export interface Option {
   readonly does: string
 }
 
-/** By name, without dashes. */
+/** The options of a command, by their names without dashes. */
 export type Options = Readonly<Record<string, Option>>
 
 export function flag(does: string): Option {

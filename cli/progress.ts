@@ -1,8 +1,11 @@
-/** The line that shows how far a copy is. */
+/** The progress bar of a copy. */
 
 const BAR = 20
 
-/** `writing [#####---------------] 25 %, 2500 of 10000 znodes`, no wider than `columns`. */
+/**
+ * Formats a line such as `writing [#####---------------] 25 %, 2500 of 10000 znodes`, at most
+ * `columns` wide.
+ */
 export function progressText(
   what: string,
   done: number,
@@ -14,6 +17,6 @@ export function progressText(
   const filled = Math.floor(share * BAR)
   const bar = `[${'#'.repeat(filled)}${'-'.repeat(BAR - filled)}]`
   const text = `${what} ${bar} ${Math.floor(share * 100)} %, ${done} of ${total} znodes`
-  // In the last column some terminals begin the next line.
+  // Leave the last column empty, because some terminals wrap when it is written.
   return text.slice(0, Math.max(0, columns - 1))
 }

@@ -10,7 +10,10 @@ import { LIMITS_NAME, parentOf, QUOTA_PATH, STATS_NAME, SYSTEM_PATH } from '../l
 import { printQuota } from '../lib/wire/quota-text.ts'
 import { CommandError } from './errors.ts'
 
-/** Servers update only one quota for each znode, so quotas must not be nested. */
+/**
+ * Refuses a quota inside or above another one, because servers update only one quota for each
+ * znode.
+ */
 export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
   // Also checks the parents above this client's root.
   const root = zk.withChroot('')

@@ -12,9 +12,9 @@ import { EXIT_FAILED } from './errors.ts'
 import { tableOf } from './table.ts'
 
 export interface RebalancePorts {
-  /** Rejects unless all members can take clients. */
+  /** Counts the clients of each member. Rejects unless all members can accept clients. */
   count(): Promise<readonly MemberClients[]>
-  /** Returns the number of closed connections. */
+  /** Makes a member close connections, and returns how many it has closed. */
   shed(shed: Shed): Promise<number>
   /** Waits until clients have had time to reconnect. */
   pause(): Promise<void>
@@ -37,7 +37,7 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
     if (isDryRun) return { text: 'This was a dry run: no connection was closed.', json: plan }
     await ports.confirm(QUESTION)
   }
-  // The user may have taken long to answer.
+  // Count again, because the user may have taken a long time to answer.
   let after = firstRound.length > 0 ? await ports.count() : before
   let progress: Progress | undefined
   let closed = 0

@@ -30,7 +30,10 @@ export function statJson(
   }
 }
 
-/** Servers store any number, also one that is no valid date. */
+/**
+ * Formats a time for JSON. A number that isn't a valid date is kept as it is, because servers store
+ * any number.
+ */
 export function timeJson(wallMs: number): string | number {
   const date = new Date(wallMs)
   return Number.isNaN(date.getTime()) ? wallMs : date.toISOString()

@@ -9,7 +9,10 @@ import { tableOf } from './table.ts'
 interface ReportSource {
   /** `host:port`. Members on one machine have different ports. */
   readonly admin: string
-  /** The id that it states. With a wrong --admin-port, it may be that of another member. */
+  /**
+   * The id that the AdminServer reports. With a wrong --admin-port, it may belong to another
+   * member.
+   */
   readonly id?: number | undefined
 }
 
@@ -19,7 +22,7 @@ export interface ReportedProblem extends ReportSource {
 }
 
 export interface Shortage extends ReportedProblem {
-  /** The client address, if the reason comes from there instead of the AdminServer. */
+  /** The client address, if the shortage was reported there rather than by the AdminServer. */
   readonly server?: string
 }
 
@@ -33,13 +36,16 @@ export interface Unchecked {
 export interface DiskStatus extends ReportSource {
   /** Folders with data that was set aside. */
   readonly setAside: readonly string[]
-  /** Why a full or hung disk hinders the member. `--json` prints this name. */
+  /**
+   * Why a full or hung disk hinders the member. The field keeps this name because `--json` prints
+   * it.
+   */
   readonly trouble: string | undefined
 }
 
 /** A member and its answers. */
 export interface MemberAnswer {
-  /** Undefined if only its address is known. */
+  /** The member's id, or undefined if only its address is known. */
   readonly id: number | undefined
   /** The client address, `host:port`. */
   readonly server: string
@@ -53,7 +59,7 @@ export interface MemberAnswer {
   /** What the member refuses for lack of memory. */
   readonly memory?: Shortage | undefined
   readonly unchecked?: Unchecked | undefined
-  /** The member hears a second ensemble. */
+  /** Set if the member has detected a second ensemble. */
   readonly split?: ReportedProblem | undefined
 }
 
@@ -71,7 +77,10 @@ export interface MemberStatus {
   /** Number of the leader's transactions that the member lacks. Undefined if unknown. */
   readonly behind: number | undefined
   readonly connections: number | undefined
-  /** Such as `zkcluster 1.2.3` or `Apache 3.9.5`. A member states it only while it serves. */
+  /**
+   * The product and version, such as `zkcluster 1.2.3` or `Apache 3.9.5`. A member reports it only
+   * while it serves.
+   */
   readonly version?: string | undefined
   readonly refusal: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
@@ -80,7 +89,7 @@ export interface MemberStatus {
   readonly unchecked?: Unchecked | undefined
   /**
    * Set for an observer without a server line, whose `server` is only an IP address. `admin` is
-   * null if its AdminServer has not answered: it is connected, and nothing more is known.
+   * null if its AdminServer hasn't answered, in which case we only know that it is connected.
    */
   readonly unlisted?: { readonly admin: string | null }
 }
@@ -127,7 +136,10 @@ function versionOf(srvr: string): string | undefined {
   return apache === undefined ? undefined : `Apache ${apache}`
 }
 
-/** A member in an earlier epoch lacks at least the transactions of the leader's current epoch. */
+/**
+ * Returns how many transactions a member is behind the leader. A member in an earlier epoch lacks
+ * at least all those of the current epoch.
+ */
 export function behindOf(own: bigint | undefined, leader: bigint | undefined): number | undefined {
   if (own === undefined || leader === undefined) return undefined
   const isSameEpoch = own >> COUNTER_BITS === leader >> COUNTER_BITS
@@ -140,7 +152,7 @@ export function behindOf(own: bigint | undefined, leader: bigint | undefined): n
 export interface StatusContext {
   /** The voters as the leader states them. A file may be older than a reconfig or a recovery. */
   readonly voterIds?: readonly number[] | undefined
-  /** The ensemble has a hierarchical quorum, so majorities do not count. */
+  /** True if the ensemble has a hierarchical quorum, so that a simple majority doesn't apply. */
   readonly hasGroups?: boolean | undefined
   /**
    * Why there may be more members than those that were asked. Their answers then do not show
@@ -148,7 +160,8 @@ export interface StatusContext {
    */
   readonly gap?: string | undefined
   /**
-   * The members accept no session. A member that has just lost its quorum may not have noticed yet.
+   * True if the members accept no sessions. A member that has just lost its quorum may not have
+   * noticed yet.
    */
   readonly isRefusing?: boolean | undefined
 }
@@ -209,7 +222,10 @@ export function allVotersServe(status: EnsembleStatus): boolean {
   return hasQuorum && gap === undefined && split === undefined && servingVoters === voters
 }
 
-/** While the network is still cut, only the roles show a split. */
+/**
+ * Describes a split between the members, if there is one. While the network is still cut, only
+ * their roles reveal it.
+ */
 function splitOf(answers: readonly MemberAnswer[]): string | undefined {
   const report = answers.find(({ split }) => split !== undefined)?.split
   if (report !== undefined) return `${memberText(report)} says: ${report.reason}.`

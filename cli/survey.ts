@@ -17,21 +17,24 @@ export interface Listing extends SeenZnode {
   readonly children: ChildList | readonly string[] | undefined
 }
 
-/** An ensemble or a snapshot. */
+/** A subtree to measure, in an ensemble or in a snapshot. */
 export interface Survey {
-  /** Undefined for a znode that is gone or cannot be read. */
+  /** Reads one znode. Returns undefined if it is gone or can't be read. */
   readonly read: (path: string) => Promise<Listing | undefined>
   readonly progress: (count: number) => void
 }
 
-/** Reply header, number of names, stat. */
+/** The size of the reply header, the number of names and the stat. */
 const LIST_HEAD_BYTES: number = 16 + 4 + 68
 
 export function utf8Length(text: string): number {
   return /[^ -~]/.test(text) ? plainUtf8Bytes(text).length : text.length
 }
 
-/** One request for a leaf, more for a parent. Rejects with ZkError if `top` cannot be read. */
+/**
+ * Measures a subtree on a server, with one request per leaf and more for a parent. Rejects with
+ * ZkError if `top` can't be read.
+ */
 export function serverSurvey(job: Job, top: string): Survey {
   const read = async (path: string): Promise<Listing> => {
     const { acl, stat } = await job.zk.getAcl(path)
@@ -44,7 +47,7 @@ export function serverSurvey(job: Job, top: string): Survey {
   }
 }
 
-/** The same for a tree in memory. */
+/** Measures a subtree of a tree in memory. */
 export function treeSurvey(
   list: (path: string) => Pick<Listing, 'stat' | 'acl'> & { readonly children: readonly string[] },
 ): Survey {

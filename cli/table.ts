@@ -1,4 +1,4 @@
-/** Lines with aligned columns, two blanks apart. */
+/** Formats rows as lines with aligned columns, two spaces apart. */
 export function tableOf(rows: readonly (readonly string[])[]): readonly string[] {
   const widths: number[] = []
   for (const row of rows) {

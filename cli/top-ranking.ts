@@ -5,10 +5,13 @@ import { shownName } from '../lib/base/shown.ts'
 import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../lib/wire/top.ts'
 import { tableOf } from './table.ts'
 
-/** The width that names need beside the figures. A narrow terminal shows fewer figures. */
+/**
+ * The terminal width from which all figures fit next to the names. A narrower terminal shows fewer
+ * figures.
+ */
 const WIDE_COLUMNS = 100
 
-/** At most `rows` lines, each table after an empty one. */
+/** Formats the tables in at most `rows` lines, with an empty line before each. */
 export function rankingLines(
   top: Top,
   by: Figure,

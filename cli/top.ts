@@ -9,11 +9,11 @@ import { reportedRole, zxidFrom } from './admin-answers.ts'
 import { behindOf, roleOf } from './status.ts'
 import { tableOf } from './table.ts'
 
-/** Unknown values are null. */
+/** The load of one member. Unknown values are null. */
 export interface MemberLoad {
   readonly id: number | null
   readonly server: string
-  /** As in `zk status`. */
+  /** The role, as `zk status` shows it. */
   readonly role: string
   readonly zxid: string | null
   /** Transactions that the leader has and the member lacks. */
@@ -23,7 +23,10 @@ export interface MemberLoad {
   readonly sessions: number | null
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
-  /** All messages of clients, pings included, if reads and writes are not counted. */
+  /**
+   * The rate of all client messages, including pings. It is used when reads and writes aren't
+   * counted separately.
+   */
   readonly messagesPerSecond: number | null
   /** The average since the member's start. */
   readonly latencyMs: number | null
@@ -36,12 +39,15 @@ export interface Sample {
   readonly atMs: number
   readonly id: number | undefined
   readonly server: string
-  /** The answer to `srvr`; '' if it was not asked, or with `failure` if it cannot be. */
+  /**
+   * The answer to `srvr`. It is '' if the command wasn't sent, or if it failed as `failure`
+   * explains.
+   */
   readonly srvr: string
   readonly failure: string | undefined
   /** Answers of the AdminServer; undefined if it cannot be reached. */
   readonly words: AdminAnswers | undefined
-  /** An observer without a server line, which a voter reports as connected. */
+  /** True for an observer without a server line, which a voter reports as connected. */
   readonly isUnlisted?: boolean
 }
 
@@ -54,7 +60,10 @@ const ROLES: Readonly<Record<Role, string>> = {
   unknown: 'gives no answer',
 }
 
-/** `members`: from `/live` of one of them. `server`: the address of one that knows none itself. */
+/**
+ * Converts the members from a `/live` feed. `server` is the address to show for a member that
+ * doesn't know its own.
+ */
 export function loadsOfMembers(members: readonly Member[], server: string): readonly MemberLoad[] {
   return withLag(
     members.map(member => {
@@ -64,12 +73,12 @@ export function loadsOfMembers(members: readonly Member[], server: string): read
   )
 }
 
-/** Whether the state of a member has all that it can have. */
+/** Whether all figures that the member can report have arrived. */
 export function isMeasured({ role, readsPerSecond }: Member): boolean {
   return role === 'down' || role === 'looking' || readsPerSecond !== null
 }
 
-/** `before` holds the previous samples. */
+/** Computes the load of each member. `before` holds the previous samples. */
 export function loadsOf(
   samples: readonly Sample[],
   before: readonly Sample[],
@@ -98,7 +107,10 @@ function loadOf(member: Member, role: string): MemberLoad {
   }
 }
 
-/** The figures of `srvr` are there for members without a quorum, too. */
+/**
+ * Computes one member's load. The figures of `srvr` are available even for members without a
+ * quorum.
+ */
 function loadOfSample(now: Sample, past: Sample | undefined): MemberLoad {
   const { id = 0, server, srvr, words, atMs } = now
   const known = { id, isVoter: true, address: server, admin: null }
@@ -129,7 +141,10 @@ function numberIn(srvr: string, name: string, part: number = 0): number | null {
   return text === undefined || text === '' || !Number.isFinite(value) ? null : value
 }
 
-/** Null for the first sample, and after a restart or `srst` has reset the counter. */
+/**
+ * The rate of messages. It is null for the first sample, and after a restart or `srst` has reset
+ * the counter.
+ */
 function messageRate(now: Sample, past: Sample | undefined): number | null {
   const [last, first] = [now, past].map(each => numberIn(each?.srvr ?? '', 'Received'))
   if (past === undefined || last == null || first == null || last < first) return null
@@ -179,7 +194,7 @@ function messages({ messagesPerSecond }: MemberLoad): string | null {
 
 const NOTE = '* all messages, pings too: the AdminServer cannot be reached, see --admin-port'
 
-/** No line is wider than `columns`, and there are at most `rows` of them. */
+/** Formats the table to fit into `columns` and `rows`. */
 export function topText(
   loads: readonly MemberLoad[],
   { columns = Number.POSITIVE_INFINITY, rows = Number.POSITIVE_INFINITY }: Partial<Size> = {},

@@ -13,12 +13,16 @@ import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.t
 import { parentOf } from '../lib/wire/paths.ts'
 import { CommandError } from './errors.ts'
 
-/** Each call yields all znodes again, parents first. They need not fit into memory. */
+/**
+ * The znodes to copy. Each call yields all of them again, parents first, so they needn't fit into
+ * memory.
+ */
 export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
 
 /**
- * `unfinished`: an earlier run has written the znode, but not yet its final ACL. `ephemeral`: an
- * ephemeral znode has its path, or that of a parent.
+ * How a znode of the copy compares with the ensemble. `unfinished` means that an earlier run has
+ * written it, but not yet its final ACL. `ephemeral` means that an ephemeral znode occupies its
+ * path or that of a parent.
  */
 export type State =
   | 'missing'
@@ -31,9 +35,12 @@ export type State =
 
 export interface Counter {
   wanted: number
-  /** Its value after the missing children are created. */
+  /** The value that the counter will have once the missing children are created. */
   reached: number
-  /** Otherwise `wanted` follows from the names of the children. */
+  /**
+   * True if the source recorded the counter. Otherwise `wanted` is inferred from the names of the
+   * children.
+   */
   readonly isKnown: boolean
 }
 
@@ -48,7 +55,9 @@ export interface Plan {
 /** Marks a temporary ACL. It permits nothing, and no password has this hash. */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
-/** Rejects with CommandError if a znode cannot be compared. */
+/**
+ * Compares the source with the ensemble. Rejects with CommandError if a znode can't be compared.
+ */
 export async function planOf({ zk, note, progress }: Job, source: Source): Promise<Plan> {
   const lost: string[] = []
   const states = new Map<string, State>()
@@ -110,7 +119,9 @@ type Found = readonly [State, number]
 
 const MISSING: Found = ['missing', 0]
 
-/** The present values may be much larger than the wanted ones. */
+/**
+ * Compares znodes in batches, because their current values may be much larger than the wanted ones.
+ */
 async function compareAll(
   zk: ZkClient,
   znodes: readonly Znode[],
@@ -183,7 +194,10 @@ export async function unfinishedParent(zk: ZkClient, top: string): Promise<strin
   return highest
 }
 
-/** A znode that may not be read can still permit new children. */
+/**
+ * Whether a znode exists. One that the user may not read counts too, because it can still allow new
+ * children.
+ */
 export async function isThere(zk: ZkClient, path: string): Promise<boolean> {
   try {
     return (await zk.exists(path)) !== undefined

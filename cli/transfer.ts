@@ -36,9 +36,9 @@ export interface WriteOptions {
    * if there are any.
    */
   readonly overwrites: boolean
-  /** Only reports what it would do. */
+  /** If true, nothing is written, and the result says what would be done. */
   readonly isDry: boolean
-  /** Sequence counters that are further behind stay as they are. */
+  /** A sequence counter isn't raised if that would take more steps than this. */
   readonly stepsMax: number
 }
 
@@ -77,8 +77,8 @@ export async function writeZnodes(
 }
 
 /**
- * Carries out a plan beside other clients. Returns the missing znodes that they have created
- * meanwhile, which stay as they are.
+ * Carries out a plan while other clients are writing. Returns the missing znodes that they have
+ * created meanwhile, which stay as they are.
  */
 export async function writeBesideClients(
   job: Job,
@@ -106,7 +106,10 @@ class Transfer {
   readonly #plan: Plan
   readonly #options: WriteOptions
   readonly #total: number
-  /** Collects the paths that other clients have taken. Undefined: that is an error. */
+  /**
+   * Collects the paths that other clients have created meanwhile. If it is undefined, such a path
+   * is an error.
+   */
   readonly #taken: Set<string> | undefined
   /** Znodes whose counters need no more work. */
   readonly #raised = new Set<string>()
@@ -159,7 +162,7 @@ class Transfer {
       else if (state !== 'same' && this.#options.overwrites) existing.push(znode)
     }
     this.#advance(0)
-    // Before the creates, which the old ACL of a parent may forbid.
+    // Update existing znodes first, because a parent's old ACL may forbid the creates.
     await mapMany(
       existing,
       znode => this.#change(znode),
@@ -173,7 +176,7 @@ class Transfer {
     this.#job.progress('writing', this.#done, this.#total)
   }
 
-  /** The znode with a temporary ACL, if its own could forbid the rest of the work. */
+  /** Returns the znode with a temporary ACL, if its final ACL could forbid the rest of the work. */
   async #writable(znode: Znode, getsData: boolean): Promise<Znode> {
     const { path, acl } = znode
     const hasWork = getsData || this.#plan.counters.has(path)
@@ -204,13 +207,14 @@ class Transfer {
           op.create(path, data, { acl, mode, ttlMs }),
         ),
       )
-    // A producer of sequential znodes takes the names of the copy until its counter is past them.
+    // Raise the counters of queues first. Until then, a producer of sequential znodes could take
+    // the names that the copy needs.
     const queues = new Set(batch.flatMap(({ path }) => (isNumbered(path) ? [folderOf(path)] : [])))
     for (const path of taken === undefined ? [] : queues) {
       if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
     }
     await again(async isRepeated => {
-      // The user may have no right to read what was just created.
+      // The user may lack the permission to read what was just created.
       const areThere = isRepeated ? await mapMany(batch, ({ path }) => isThere(zk, path)) : []
       const rest = batch.filter((_, i) => areThere[i] !== true)
       try {
@@ -276,7 +280,8 @@ class Transfer {
     const acls = [...this.#finalAcls].toReversed()
     const set = async ([path, acl]: (typeof acls)[number]): Promise<void> => {
       await again(async isRepeated => {
-        // A container may be gone. A first attempt that succeeded may forbid the second.
+        // Tolerate two failures: a container may be gone, and a first attempt that succeeded may
+        // forbid the second.
         const request = unlessGone(zk.setAcl(path, acl))
         await (isRepeated ? unless('noAuth', request) : request)
       })
@@ -290,7 +295,10 @@ function sizeOf({ path, data, acl }: Znode): number {
   return 3 * path.length + (data?.length ?? 0) + 3 * JSON.stringify(acl).length
 }
 
-/** All permissions for the narrowest identity of this client: its users, else its address. */
+/**
+ * Returns an ACL entry that grants all permissions to this client's users, or to its address if it
+ * has none.
+ */
 async function ownEntryOf(zk: ZkClient): Promise<AclEntry> {
   // Servers before 3.7 do not know the request.
   const identities = await zk.whoAmI().catch(() => [])
@@ -305,8 +313,8 @@ async function ownEntryOf(zk: ZkClient): Promise<AclEntry> {
 const ATTEMPTS = 5
 
 /**
- * Repeats a write when its connection broke, because nothing says whether it was carried out. The
- * client itself repeats reads.
+ * Repeats a write after a lost connection, because it is unknown whether it was applied. The client
+ * already repeats reads by itself.
  */
 async function again(write: (isRepeated: boolean) => Promise<unknown>): Promise<void> {
   for (let attempt = 1; ; attempt++) {

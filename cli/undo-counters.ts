@@ -23,7 +23,10 @@ export interface CounterChange {
   readonly highest: number
 }
 
-/** Nearly every parent has lost a few children, and listing those counters would hide the plan. */
+/**
+ * Counters that cost less log than this aren't listed. Nearly every parent has lost a few children,
+ * and listing them all would hide the plan.
+ */
 const NOTABLE_BYTES = 100_000
 
 /** The counters that are lower than they were, the most expensive one first. */
@@ -68,7 +71,7 @@ function costOf(changes: readonly CounterChange[]): string {
   return `writes ${amount} MB to the transaction log of each member`
 }
 
-/** The lines of the plan. */
+/** Describes the counters for the plan that the user sees. */
 export function counterLines(
   changes: readonly CounterChange[],
   listedMax: number,
@@ -92,7 +95,10 @@ export function counterLines(
   ]
 }
 
-/** Scripts are never asked a question, so only an option can give this consent. */
+/**
+ * Refuses an undo that would break the order of a queue. Only an option can allow that, because
+ * scripts are never asked.
+ */
 export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
   const broken = changes.filter(breaksOrder)
   if (broken[0] === undefined) return
@@ -104,7 +110,10 @@ export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
   )
 }
 
-/** An ACL or a quota can keep a counter from being raised, which the plan can't foresee. */
+/**
+ * Checks afterwards that the counters were raised. An ACL or a quota can keep a counter from being
+ * raised, which the plan can't foresee.
+ */
 export async function verifyOrder({ zk }: Job, changes: readonly CounterChange[]): Promise<void> {
   const queues = changes.filter(({ from, highest }) => from <= highest)
   await mapMany(queues, async ({ path, highest }) => {

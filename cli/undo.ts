@@ -25,31 +25,31 @@ import {
 /** A subtree as it was. */
 export interface Past {
   readonly top: string
-  /** When a znode of `znodes` was created. */
+  /** Returns when a znode of `znodes` was created. */
   readonly creation: (path: string) => { readonly czxid: bigint; readonly ctime: number }
   /** Describes the moment to the user. */
   readonly moment: string
   readonly source: string
-  /** With the parents that are missing now. */
+  /** The znodes of the subtree, including the parents that are missing now. */
   readonly znodes: Source
   /** The sequence counter of the top's parent. */
   readonly parentSequence: number
-  /** They belong to sessions, and do not return. */
+  /** The ephemeral znodes, which aren't restored because they belonged to sessions. */
   readonly ephemerals: readonly string[]
-  /** What else does not return, and warnings, for the user. */
+  /** Warnings for the user, and notes on what else isn't restored. */
   readonly hints: readonly string[]
 }
 
 export interface UndoOptions {
-  /** Znodes that have other data or another ACL now get the earlier ones. */
+  /** If true, znodes whose data or ACL has changed since get their earlier ones back. */
   readonly overwrites: boolean
-  /** Znodes that did not exist then are deleted. */
+  /** If true, znodes that didn't exist at that time are deleted. */
   readonly prunes: boolean
   readonly isDry: boolean
   readonly stepsMax: number
-  /** The user accepts that a counter which stays low breaks the order of a queue. */
+  /** True if the user accepts that a counter which stays low breaks the order of a queue. */
   readonly restartsCounters: boolean
-  /** Shows the plan before the question. */
+  /** Shows the plan before the user is asked to confirm it. */
   readonly show: (text: string) => void
 }
 
@@ -171,7 +171,10 @@ function planText({ top, moment, source }: Past, plan: Changes, max: number): st
   ].join('\n')
 }
 
-/** A parent that was created anew would give out the number of a sequential top again. */
+/**
+ * Adds the parent's counter to the plan if the top is sequential. A parent that was created again
+ * would otherwise give out the same number.
+ */
 async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<Plan> {
   const parent = folderOf(past.top)
   if (!isNumbered(past.top) || plan.states.has(parent)) return plan
@@ -182,8 +185,8 @@ async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<P
 }
 
 /**
- * Sequential znodes that share only their names with the past. An ensemble that has lost writes may
- * give out their zxids again, so the time counts too.
+ * Finds live sequential znodes that merely reuse the name of an earlier one. It compares creation
+ * times too, because an ensemble that has lost writes may reuse zxids.
  */
 async function reusedNames(
   { zk }: Job,
@@ -200,7 +203,10 @@ async function reusedNames(
   return new Set(numbered.filter(isReused))
 }
 
-/** The children of an earlier znode must not appear below a new one with its name. */
+/**
+ * Adds the descendants of these paths, because the children of an earlier znode must not appear
+ * below a new one with the same name.
+ */
 function withDescendants({ states }: Plan, tops: ReadonlySet<string>): ReadonlySet<string> {
   const paths = new Set(tops)
   for (const path of states.keys()) if (paths.has(parentOf(path))) paths.add(path)
@@ -218,7 +224,10 @@ interface Newer {
   readonly version: number
 }
 
-/** Parents first. Ephemeral znodes belong to live sessions, so they and their parents stay. */
+/**
+ * Finds the znodes that are newer than the past state, parents first. Ephemeral znodes belong to
+ * live sessions, so they and their parents stay.
+ */
 async function newerZnodes(
   job: Job,
   top: string,
@@ -238,7 +247,10 @@ async function newerZnodes(
   })
 }
 
-/** The versions protect what other clients have written since the plan was shown. */
+/**
+ * Deletes the newer znodes. Their versions are checked, to protect what other clients have written
+ * since the plan was shown.
+ */
 async function prune(job: Job, znodes: readonly Newer[]): Promise<void> {
   await deleteUnchanged(
     job,

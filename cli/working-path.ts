@@ -1,6 +1,9 @@
 /** Paths relative to the znode that `cd` has chosen. */
 
-/** Full paths and the empty word stay as they are, so that the server's rules apply to them. */
+/**
+ * Resolves a relative path. Absolute paths and the empty word are left unchanged, so that the
+ * server validates them.
+ */
 export function resolvePath(here: string | undefined, word: string): string {
   if (here === undefined || word === '' || word.startsWith('/')) return word
   const names: string[] = []

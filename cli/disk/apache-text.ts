@@ -67,7 +67,7 @@ function bodyText(body: TxnBody): string {
     case OpCode.error:
       return String(body.err)
     case OpCode.multi:
-      // The bytes of each change, taken for text.
+      // Apache prints the raw bytes of each change as if they were text.
       return body.txns.map(each => `${txnName(each.type)}:${bytesText(each)}`).join(';')
   }
 }
@@ -89,7 +89,10 @@ function paddedHex(value: bigint): string {
   return `0x${hexDigits(value).padStart(14, '0')}`
 }
 
-/** The lines of SnapshotFormatter; `withData` is its `-d`. `named`: the zxid in the file's name. */
+/**
+ * Yields the lines that SnapshotFormatter prints. `withData` is its option `-d`, and `named` is the
+ * zxid in the file's name.
+ */
 export function* apacheSnapshotLines(
   database: Database,
   named: bigint,
@@ -128,7 +131,7 @@ function znodeText(
     `  mZxid = ${paddedHex(mzxid)}`,
     `  mtime = ${dateText(mtime)}`,
     `  pZxid = ${paddedHex(pzxid)}`,
-    // As it is stored: clients see another one.
+    // This is the stored cversion, which differs from the one that clients see.
     `  cversion = ${tree.columns.get(id, Field.cversion)}`,
     `  dataVersion = ${version}`,
     `  aclVersion = ${aversion}`,
@@ -139,7 +142,7 @@ function znodeText(
 
 const EMPTY = new Uint8Array(0)
 
-/** The format of ncdu, which shows where the bytes are. */
+/** Yields the snapshot as JSON for ncdu, a tool that shows where the space goes. */
 export function* apacheSnapshotJson(database: Database, nowMs: number): Generator<string> {
   const { tree } = database
   const about = { progname: 'SnapshotFormatter.java', progver: '0.01', timestamp: nowMs }

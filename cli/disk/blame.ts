@@ -16,7 +16,10 @@ function pathsOf(change: SingleTxn): readonly string[] {
   return 'path' in change ? [change.path || '/'] : []
 }
 
-/** Each change of the subtree as a transaction of its own. `isExact`: of the top only. */
+/**
+ * Returns each change to the subtree as a transaction of its own. With `isExact`, only changes to
+ * the top znode count.
+ */
 export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn[] {
   const isIn = (path: string): boolean => (isExact ? path === top : isWithin(path, top))
   return changesOf(txn).flatMap(change => {
@@ -27,8 +30,8 @@ export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn
 }
 
 /**
- * Clients by session, from a line of an audit log or of `cons`. Transactions name only the
- * session.
+ * Extracts a session and its client from a line of an audit log or of `cons`. Transactions
+ * themselves name only the session.
  */
 export function clientIn(line: string): readonly [session: string, client: string] | undefined {
   const [, address, id] = /^ \/(\S+):\d+\[\d+\]\(.*\bsid=(0x[0-9a-f]+)/.exec(line) ?? []

@@ -5,7 +5,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { changesAt } from './blame.ts'
 
-/** Deletes by one session that follow each other, as those of `deleteall` do. */
+/** A run of consecutive deletes by one session, such as `deleteall` makes. */
 export interface Deletion {
   readonly first: Zxid
   /** See `Target`. */
@@ -23,13 +23,13 @@ export interface Write {
 }
 
 export interface Deletions {
-  /** The last one that removed the top of the subtree. */
+  /** The last deletion that removed the top of the subtree. */
   readonly ofTop: Deletion | undefined
   /** Deletions that led up to it, oldest first. */
   readonly before: readonly Deletion[]
   /** The last series of deletions below the top since then. */
   readonly since: readonly Deletion[]
-  /** Paths that were deleted after `ofTop`; of very many, only some. */
+  /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
   /** What other sessions wrote into the subtree while `ofTop` ran. */
   readonly writes: readonly Write[]
@@ -37,11 +37,17 @@ export interface Deletions {
   readonly gaps: readonly Zxid[]
 }
 
-/** A recursive deletion does not pause for this long. */
+/**
+ * A pause of this length separates two deletions, because a recursive delete never pauses that
+ * long.
+ */
 const PAUSE_MS = 10_000
-/** A person who deletes one branch after the other does not pause for this long. */
+/**
+ * A pause of this length ends a series. A person who deletes one branch after another doesn't pause
+ * that long.
+ */
 export const SERIES_PAUSE_MS = 600_000
-/** The consumers of a queue never stop deleting. */
+/** The most deletions in a series, because the consumers of a queue never stop deleting. */
 const SERIES_MAX = 10_000
 const HOUR_MS = 3_600_000
 
@@ -55,10 +61,12 @@ export async function findDeletions(
     await history.read(finder, sinceMs)
     return finder
   }
-  // An archive may hold weeks, and most mistakes are minutes old.
+  // Search the recent past first. An archive may hold weeks, but most mistakes are only minutes
+  // old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
-    // A clock that was behind hides the transactions after a gap from such a search.
+    // After a gap, read everything, because a clock that was behind could hide transactions from a
+    // search by time.
     if (found.gaps.length > 0) break
     // A series near the beginning of what was read may have begun earlier.
     if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found

@@ -4,7 +4,7 @@ import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
 import type { LogEntry } from './log-entries.ts'
 
-/** Transactions that follow each other and have the same answer. */
+/** A run of consecutive transactions with the same result in the comparison. */
 export interface Run {
   readonly where: 'both' | 'left' | 'right' | 'different'
   readonly first: string
@@ -14,11 +14,11 @@ export interface Run {
 
 export interface Comparison {
   readonly runs: readonly Run[]
-  /** The first transactions with the same zxid and other bytes. */
+  /** The first pairs of transactions that have the same zxid but different bytes. */
   readonly different: readonly (readonly [LogEntry, LogEntry])[]
   /**
-   * One log may begin earlier, and one may end later. Anything else means that the members have
-   * different histories, or that a file is missing.
+   * Whether the logs agree, allowing for one to begin earlier and one to end later. Anything else
+   * means that the members have different histories, or that a file is missing.
    */
   readonly isConsistent: boolean
 }
@@ -28,7 +28,7 @@ const RUNS_MAX = 1000
 
 type Entries = AsyncIterator<LogEntry, unknown>
 
-/** Damaged entries and repeated ones are passed over. */
+/** Returns the next entry after `last`, skipping damaged and repeated ones. */
 async function after(entries: Entries, last: Zxid | undefined): Promise<LogEntry | undefined> {
   for (;;) {
     const { done, value } = await entries.next()

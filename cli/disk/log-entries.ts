@@ -13,14 +13,18 @@ export interface LogEntry {
   readonly bytes: Uint8Array
   /** Offset of its record in the file. */
   readonly offset: number
-  /** The checksum is wrong, so any byte may be. */
+  /** True if the checksum is wrong, so that any byte of the entry may be wrong. */
   readonly isDamaged: boolean
 }
 
 export interface LogEnd {
   /**
-   * `end`: zeros or nothing follow; `torn`: an incomplete record follows; `empty`: the file has not
-   * even a header; `damaged`: what follows cannot be read.
+   * How the log ends:
+   *
+   * - end: only zeros or nothing follow.
+   * - torn: an incomplete record follows.
+   * - empty: the file doesn't even have a header.
+   * - damaged: the rest can't be read.
    */
   readonly kind: Exclude<FileEnd, 'stopped'> | 'damaged'
   /** The readable part ends here. */
@@ -29,9 +33,9 @@ export interface LogEnd {
   readonly problem: string | undefined
 }
 
-/** Entries that are held in memory at a time. */
+/** How many bytes of entries are held in memory at a time. */
 const BATCH_BYTES = 1 << 20
-/** Damaged entries may have any zxid. */
+/** The scan starts at the lowest possible zxid, because a damaged entry may have any. */
 const LOWEST: Zxid = zxid(-(1n << 63n))
 
 /** Rejects with StorageError `io` if the file cannot be read. */
@@ -69,7 +73,7 @@ export async function* logEntries(disk: Disk, path: string): AsyncGenerator<LogE
   }
 }
 
-/** Throws JuteError if its bytes are none. */
+/** Decodes an entry. Throws JuteError if its bytes aren't a transaction. */
 export function txnOf({ bytes }: LogEntry): Txn {
   return readTxn(new Reader(bytes, ANY_FIELD, true))
 }

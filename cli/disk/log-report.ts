@@ -4,7 +4,7 @@ import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { follows } from '../../node/storage/recovery.ts'
 import type { LogEnd, LogEntry } from './log-entries.ts'
 
-/** The others are only counted. */
+/** The most problems that are listed. Further ones are only counted. */
 const PROBLEMS_MAX = 20
 
 export interface LogReport {
@@ -13,7 +13,7 @@ export interface LogReport {
   readonly first: string | undefined
   readonly last: string | undefined
   readonly sizeBytes: number
-  /** Up to here, the file can be read. */
+  /** The number of bytes at the start of the file that can be read. */
   readonly readableBytes: number
   readonly end: LogEnd['kind']
   readonly problems: readonly string[]
@@ -21,7 +21,7 @@ export interface LogReport {
   readonly notes: readonly string[]
 }
 
-/** One for each log of a member, oldest first. */
+/** Checks one log file. Create one for each log of a member, oldest first. */
 export class LogCheck {
   readonly #file: string
   readonly #snapshots: readonly Zxid[]
@@ -31,12 +31,15 @@ export class LogCheck {
   #count = 0
   #first: Zxid | undefined = undefined
   #last: Zxid | undefined
-  /** A damaged entry may have been any transaction, so the next one may follow it. */
+  /**
+   * True after a damaged entry. That may have been any transaction, so a jump in the next zxid
+   * proves nothing.
+   */
   #isUnsure = false
 
   /**
-   * `before`: the last transaction of the log before this one. `snapshots`: the zxids of the
-   * snapshots in its folder.
+   * `before` is the last transaction of the previous log. `snapshots` has the zxids of the
+   * snapshots in the same folder.
    */
   constructor(file: string, before?: Zxid, snapshots: readonly Zxid[] = []) {
     this.#file = file
@@ -63,7 +66,7 @@ export class LogCheck {
     if (this.#last === undefined || zxid > this.#last) this.#last = zxid
   }
 
-  /** After a restore, a log continues after a snapshot. */
+  /** Reports a jump in the zxids. It is harmless if a snapshot covers it, as after a restore. */
   #jump(last: Zxid, next: Zxid, offset: number): void {
     const bridge = this.#snapshots.find(snapshot => snapshot > last && follows(snapshot, next))
     const what = `${hex(next)} follows ${hex(last)}`

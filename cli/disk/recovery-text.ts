@@ -12,7 +12,10 @@ export { apacheRefusal } from '../../node/zab/disks/recovery.ts'
 
 export interface MemberDisk {
   readonly member: PeerId
-  /** `not reached`: another member has heard it before. */
+  /**
+   * The member's state. With `not reached`, the disk is known only from another member's earlier
+   * report.
+   */
   readonly state:
     | 'leads'
     | 'serves'
@@ -31,7 +34,7 @@ export function isServing({ state }: MemberDisk): boolean {
   return state === 'leads' || state === 'serves'
 }
 
-/** What a person must know beside the table. */
+/** The notices that an administrator needs in addition to the table. */
 export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
   const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
   const folders = disks.flatMap(({ member, setAside = [] }) =>
@@ -55,7 +58,10 @@ export function awaitingQuorumText(member: PeerId): string {
   )
 }
 
-/** For a decision that has led to no quorum. Of two with one epoch, neither replaces the other. */
+/**
+ * Explains why a recovery hasn't led to a quorum. If two recoveries have the same epoch, neither
+ * replaces the other.
+ */
 export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): string {
   const own = disks.find(disk => disk.member === member)?.report
   const rival = disks.find(
@@ -73,7 +79,8 @@ export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): stri
 export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
-    // Members that serve one history are ahead of each other in turn.
+    // Members that serve the same history take turns being ahead, so their zxids must not affect
+    // the key.
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
@@ -85,7 +92,7 @@ export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): s
   return JSON.stringify([chosen?.state === 'leads', marks])
 }
 
-/** What clients notice. `former`: the voters until now. */
+/** Describes what clients will notice. `former` lists the voters before the recovery. */
 export function clientsText(
   chosen: MemberDisk,
   disks: readonly MemberDisk[],
@@ -132,7 +139,10 @@ export function disksText(disks: readonly MemberDisk[]): readonly string[] {
   return tableOf([['MEMBER', 'STATE', 'ZNODES', 'ZXID', 'LAST WRITE', 'ENSEMBLE'], ...rows])
 }
 
-/** One sentence for each other disk. `members`: the ids that a configuration names. */
+/**
+ * Describes what each other disk would lose, in one sentence per disk. `members` has the ids that a
+ * configuration lists.
+ */
 export function lossesOf(
   chosen: MemberDisk,
   disks: readonly MemberDisk[],
@@ -153,7 +163,7 @@ function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
   return a.report.differsFrom.includes(b.member) || b.report.differsFrom.includes(a.member)
 }
 
-/** Whether `chosen` has every change of `disk`; undefined: unknown. */
+/** Whether `chosen` has every change of `disk`, or undefined if that is unknown. */
 function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
   const { lastWrite, terms, znodes } = disk.report
   if (znodes === 0) return true
@@ -163,7 +173,7 @@ function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 
-/** The newest transaction that both disks are known to have; 0: none. */
+/** The newest transaction that both disks are known to have, or 0 if there is none. */
 function lastCommonZxid({ report: a }: MemberDisk, { report: b }: MemberDisk): bigint {
   return [...a.terms, ...b.terms]
     .map(({ last }) => last)
@@ -191,7 +201,7 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
   return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its set-aside folder.`
 }
 
-/** A detached volume or an archive may be newer than every disk that is left. */
+/** Warns that a detached volume or an archive may be newer than every remaining disk. */
 export function backupText(chosen: MemberDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
@@ -202,7 +212,10 @@ export function backupText(chosen: MemberDisk): readonly string[] {
   ]
 }
 
-/** `former`: the voters until now. `reached`: the members that are known to run. */
+/**
+ * Describes the change of voters. `former` lists the voters before the recovery, and `reached` the
+ * members that are known to be running.
+ */
 export function votersText(
   voters: readonly PeerId[],
   former: readonly PeerId[],

@@ -1,4 +1,7 @@
-/** Whether the members that `zk recover` reaches are one ensemble, before and after a decision. */
+/**
+ * Works out whether the members that `zk recover` reaches are one ensemble, before and after a
+ * decision.
+ */
 
 import { shownName } from '../../lib/base/shown.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -7,12 +10,12 @@ import { isForeign } from '../../node/zab/disks/ensemble-id.ts'
 import { standaloneText, twoLeadersText } from '../status.ts'
 import { isServing, type MemberDisk } from './recovery-text.ts'
 
-/** A server that runs, but shows no disk. */
+/** A server that is running but reports no disk. */
 export interface Server {
   /** Undefined if only its address is known. */
   readonly id: PeerId | undefined
   readonly address: string
-  /** As `srvr` names it. Undefined: it does not serve, or does not say. */
+  /** Its mode as `srvr` names it. Undefined if it doesn't serve or doesn't report one. */
   readonly mode: string | undefined
   readonly isApache: boolean
 }
@@ -24,7 +27,7 @@ export interface Sides {
 
 const PAGE = '(docs/troubleshooting/split-brain.md)'
 
-/** Undefined unless these members serve as two ensembles. */
+/** Describes the split if these members serve as two ensembles, and otherwise returns undefined. */
 export function splitOf(sides: Sides): string | undefined {
   const { disks, servers } = sides
   const witness = disks.find(({ split }) => split !== undefined)
@@ -44,7 +47,7 @@ function servesApart(own: MemberDisk, other: MemberDisk): boolean {
   return bothLead || isForeign(own.report.ensembleId, other.report.ensembleId)
 }
 
-/** The names of those that serve, but not together with `own`. */
+/** The names of the servers that serve, but not in the same ensemble as `own`. */
 function rivalsOf(own: MemberDisk, { disks, servers }: Sides): readonly string[] {
   const isRival = ({ id, isApache, mode }: Server): boolean => {
     // One of our leaders without an id may be `own` at another address.
@@ -65,7 +68,10 @@ export interface Remainder {
   readonly text: string
 }
 
-/** `chosen` is its disk of `before`. Undefined: nothing is left, as far as `zk` sees. */
+/**
+ * Returns what is left to do after a recovery, or undefined if `zk` sees nothing. `chosen` is the
+ * chosen member's disk in `before`.
+ */
 export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Remainder | undefined {
   const own = now.disks.find(({ member }) => member === chosen.member)
   const rivals = own === undefined ? [] : rivalsOf(own, now)
@@ -90,7 +96,10 @@ export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Rema
   }
 }
 
-/** The voters to suggest if `chosen` has no vote. A recovery took those of its whole side. */
+/**
+ * The voters to suggest if `chosen` has no vote. An earlier recovery may have taken the votes from
+ * its whole side.
+ */
 export function votersWith(
   chosen: MemberDisk,
   disks: readonly MemberDisk[],
@@ -100,12 +109,12 @@ export function votersWith(
     .filter(({ state }) => state !== 'not reached')
     .filter(({ report }) => report.ensembleId === chosen.report.ensembleId)
     .map(({ member }) => member)
-  // Members without a vote on the side of the voters are ordinary observers.
+  // If this side already has voters, its other members are ordinary observers and stay so.
   const added = side.some(id => voters.includes(id)) ? [chosen.member] : side
   return [...voters, ...added].sort((a, b) => a - b)
 }
 
-/** What to do if `member` was chosen, but shows no disk. */
+/** Tells the user what to do if the chosen member reports no disk. */
 export function noDiskAdvice(member: PeerId, servers: readonly Server[]): string {
   const server = servers.find(({ id }) => id === member)
   if (server?.isApache === true) {

@@ -27,18 +27,18 @@ import { findLostAcls } from '../../node/tree/lost-acls.ts'
 
 export interface SnapshotRead {
   readonly file: string
-  /** Holds what was readable. */
+  /** A database with everything that could be read. */
   readonly database: Database
   /** Undefined if the file is damaged. */
   readonly trailer: SnapshotTrailer | undefined
-  /** Znodes that were read, those of a new tree not counted. */
+  /** The number of znodes that were read, not counting the built-in ones. */
   readonly znodes: number
   /** Size of the readable part, unpacked. */
   readonly readableBytes: number
   readonly problem: string | undefined
 }
 
-/** session id, time-out */
+/** The size of a session's record, which has its id and its timeout. */
 const SESSION_BYTES = 12
 const COUNT_BYTES = 4
 
@@ -59,7 +59,8 @@ export async function readSnapshotFile(
     trailer = await parse(source, parser)
   } catch (error) {
     if (error instanceof ArchiveError) throw error
-    // Everything but the disk itself: bytes of any kind can be in the file.
+    // Any error that doesn't come from the disk itself means damage, because the file can contain
+    // any bytes.
     if (error instanceof StorageError || isSystemError(error)) throw error
     problem = (error as Error).message
   }
@@ -154,7 +155,7 @@ function summaryText(report: SnapshotReport): string {
   return `${file}: DAMAGED (${problem}); readable to byte ${readableBytes}, unpacked: ${sum}`
 }
 
-/** For a restored tree, which no log will repair any more. Undefined if it has all its ACLs. */
+/** Returns a warning if a restored tree has lost ACLs, which no log can repair any more. */
 export function lostAclWarning({ tree }: Database): string | undefined {
   const lost = findLostAcls(tree)
   return lost.count === 0 ? undefined : `Warning: ${lostAclsText(lost)}\n  ${LOST_ACL_REMEDY}`

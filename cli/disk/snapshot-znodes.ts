@@ -23,7 +23,7 @@ export interface StoredZnode {
   readonly path: string
 }
 
-/** The znode and those below it, parents first; nothing if it is not there. */
+/** Yields a znode and its descendants, parents first. Yields nothing if it doesn't exist. */
 export function* znodesBelow({ tree }: Database, top: string): Generator<StoredZnode> {
   const begin = tree.find(top)
   if (begin === NOT_FOUND) return
@@ -80,7 +80,10 @@ function quotaOf({ tree }: Database, path: string): Znode['quota'] {
   return numbers && Object.fromEntries(Object.entries(numbers).filter(([, limit]) => limit >= 0))
 }
 
-/** What `zk import` reads. As in an export, ephemeral znodes and /zookeeper are left out. */
+/**
+ * Yields the znodes in the form that `zk import` reads. As in an export, ephemeral znodes and
+ * /zookeeper are left out.
+ */
 export function* exportOf(database: Database, top: string): Generator<readonly Znode[]> {
   const { tree } = database
   const first = tree.find(top)
@@ -98,7 +101,7 @@ export function* exportOf(database: Database, top: string): Generator<readonly Z
 
 export interface ZnodeDifference {
   readonly path: string
-  /** Or the parts in which they differ. */
+  /** Which snapshot has the znode, or the parts in which the two versions differ. */
   readonly what: 'only in the first' | 'only in the second' | readonly ('data' | 'acl' | 'owner')[]
 }
 

@@ -28,7 +28,7 @@ function asGnu(words: readonly string[], options: Options): readonly string[] {
   return result
 }
 
-/** Throws CommandError with `usage`. */
+/** Parses the words. If they are invalid, throws a CommandError that includes `usage`. */
 export function parseWords(words: readonly string[], options: Options, usage: string): CommandArgs {
   const known = Object.entries(options).map(([name, { value }]) => {
     const type = value === undefined ? ('boolean' as const) : ('string' as const)
@@ -62,7 +62,7 @@ export function parseWords(words: readonly string[], options: Options, usage: st
 
 function unknownOption(option: string, word: string, usage: string): CommandError {
   const [command] = usage.replace(/^usage: /, '').split(' ')
-  // A word such as -rf is a group of letters. A longer one is rather a misspelt name.
+  // A word such as -rf is a group of letters. A longer one is more likely a misspelt name.
   const shown = /^-[a-z]{2,3}$/i.test(word) ? option : word.replace(/=.*/s, '')
   const hint = /^-[a-z-]/i.test(word)
     ? `\`${command} --help\` explains the options`
@@ -70,12 +70,15 @@ function unknownOption(option: string, word: string, usage: string): CommandErro
   return new CommandError(`${command} has no option ${shownName(shown)}`, `${usage}\n  ${hint}`)
 }
 
-/** `-h` counts only alone: beside other words, the user may have meant a host or data. */
+/**
+ * Whether the user asks for help. `-h` counts only on its own, because next to other words it may
+ * mean a host or data.
+ */
 export function asksForHelp(words: readonly string[]): boolean {
   return hasOption(words, '--help') || (words.length === 1 && /^-(h|help)$/.test(words[0] ?? ''))
 }
 
-/** Whether the words have this option, not as text after `--`. */
+/** Whether the words include this option, not counting text after `--`. */
 export function hasOption(words: readonly string[], ...spellings: readonly string[]): boolean {
   const end = words.indexOf('--')
   return words.slice(0, end < 0 ? undefined : end).some(word => spellings.includes(word))

@@ -9,7 +9,10 @@ import type { Session } from './session.ts'
 const ANSWER_MS = 2000
 const SHOWN_MAX = 100
 
-/** Completes commands, options and paths. `onMany` gets the number of paths that are too many. */
+/**
+ * Completes commands, options and paths. If there are too many paths, `onMany` is called with their
+ * number.
+ */
 export async function completions(
   session: Session,
   line: string,

@@ -18,7 +18,7 @@ async function streamOf(path: string): Promise<Readable> {
   return createReadStream(path)
 }
 
-/** The bytes as they are. Rejects as soon as there are more than `maxBytes`. */
+/** Reads a file's raw bytes. Rejects as soon as there are more than `maxBytes`. */
 export async function readBytes(path: string, maxBytes: number): Promise<Uint8Array> {
   const parts: Buffer[] = []
   let size = 0
@@ -57,7 +57,7 @@ export async function openText(path: string): Promise<OpenText> {
   return { text: () => decoded(unpacked(file), path), close: () => file.close() }
 }
 
-/** A pipe can be read only once, so its bytes go to a temporary file. */
+/** Copies a stream to a temporary file, because a pipe can be read only once. */
 async function spooled(stream: Readable): Promise<FileHandle> {
   const folder = await mkdtemp(join(tmpdir(), 'zk-'))
   try {
@@ -80,7 +80,7 @@ async function* partsOf(file: FileHandle): AsyncGenerator<Buffer> {
 async function* unpacked(file: FileHandle): AsyncGenerator<Buffer> {
   const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0)
   const isGzip = buffer[0] === 0x1f && buffer[1] === 0x8b
-  // The loop over the stream gets its errors.
+  // The pipeline's errors are thrown by the loop that reads the stream.
   yield* isGzip
     ? pipe(partsOf(file), createGunzip({ chunkSize: PART_BYTES }), () => {})
     : partsOf(file)
@@ -101,7 +101,10 @@ async function* decoded(parts: AsyncIterable<Buffer>, path: string): AsyncGenera
   }
 }
 
-/** JSON begins with a byte order mark or an ASCII character. */
+/**
+ * Detects the encoding from the first bytes. JSON begins with a byte order mark or an ASCII
+ * character.
+ */
 function encodingOf([first, second]: Uint8Array): string {
   if (first === 0xff || second === 0) return 'utf-16le'
   return first === 0xfe || first === 0 ? 'utf-16be' : 'utf-8'

@@ -1,11 +1,11 @@
-/** The commands of earlier shells. A shell also works if the file cannot be used. */
+/** The history of commands from earlier shells. The shell still works if the file can't be used. */
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 
 export const HISTORY_MAX = 1000
 
-/** Undefined: no history is saved. */
+/** The path of the history file, or undefined if no history is saved. */
 export function historyPath(env: NodeJS.ProcessEnv): string | undefined {
   try {
     return (env['ZK_HISTORY'] ?? join(homedir(), '.zk_history')) || undefined
@@ -15,7 +15,7 @@ export function historyPath(env: NodeJS.ProcessEnv): string | undefined {
   }
 }
 
-/** Oldest first. Shortens a file that has grown long. */
+/** Reads the history, oldest line first, and shortens the file if it has grown too long. */
 export function readHistory(path: string): string[] {
   try {
     const lines = readFileSync(path, 'utf8').split(/\r?\n/).filter(Boolean)
@@ -27,7 +27,7 @@ export function readHistory(path: string): string[] {
   }
 }
 
-/** Appends, so that several shells can share the file. Passwords are not saved. */
+/** Appends a line, so that several shells can share the file. Passwords are not saved. */
 export function saveLine(path: string, line: string): void {
   if (/^\s|addauth|digest[ :]/i.test(line)) return
   try {

@@ -14,7 +14,7 @@ export function isTerminal({ input, output }: Streams): boolean {
 export class Keyboard {
   readonly #lines: Interface
   readonly #output: Streams['output'] | undefined
-  /** Lines that came while a command ran. */
+  /** Lines that arrived while a command was running. */
   #waiting: string[] = []
   #wake: () => void = () => {}
   #isClosed = false
@@ -32,7 +32,7 @@ export class Keyboard {
     this.#lines = createInterface({ ...options, input: streams.input, output, terminal })
     this.#lines.on('line', line => {
       this.#waiting.push(line)
-      // A script may be longer than the memory.
+      // Pause the input, because a script may be larger than the memory.
       if (!terminal) this.#lines.pause()
       this.#wake()
     })
@@ -53,7 +53,7 @@ export class Keyboard {
     })
   }
 
-  /** Undefined: the input has ended. */
+  /** Returns the next line, or undefined when the input has ended. */
   async next(): Promise<string | undefined> {
     while (this.#waiting.length === 0 && !this.#isClosed) {
       this.#lines.resume()
@@ -68,7 +68,7 @@ export class Keyboard {
     this.#lines.prompt(true)
   }
 
-  /** Lines that were typed or pasted before the question are no answer to it. */
+  /** Asks a question. Lines that were typed or pasted before it don't count as an answer. */
   async confirm(question: string, signal: AbortSignal): Promise<boolean> {
     if (this.#isClosed) return false
     this.#lines.write('', { ctrl: true, name: 'u' })

@@ -14,7 +14,10 @@ import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
 import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
-/** People run these in the pod of a full member, whose memory limit they share. */
+/**
+ * The commands that walk a whole tree. People run them in the pod of a member that is short of
+ * memory, and share its limit.
+ */
 const WALKS = [
   'du',
   'doctor',
@@ -29,7 +32,7 @@ const WALKS = [
   'ls',
 ]
 
-/** `isClassic`: prints exactly what zkCli.sh prints. */
+/** Runs the program. With `isClassic`, it prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
   await runProgram(terminal => run(args, isClassic, terminal), hasOption(args, '--json', '-json'))
 }
@@ -76,7 +79,7 @@ async function run(
   }
 }
 
-/** After Ctrl-C, a command on znodes says how far it came. */
+/** Runs a command. After Ctrl-C, a command on znodes reports how far it got. */
 async function runCommand(
   session: Session,
   command: readonly string[],
@@ -94,7 +97,7 @@ async function runCommand(
   const exitCode = await session.execute(command)
   process.off('SIGINT', stop)
   if (exitCode !== EXIT_STOPPED) return exitCode
-  // Only the signal itself also ends the loop of a calling script.
+  // Die from the signal itself, because only that also ends a loop in the calling script.
   process.kill(process.pid, 'SIGINT')
   return exitCode
 }
@@ -127,7 +130,10 @@ function commandAt(args: readonly string[]): number {
   return args.length
 }
 
-/** The built JavaScript is as deep below package.json as this file. */
+/**
+ * Reads the version from package.json. The built JavaScript has the same relative path to it as
+ * this file.
+ */
 function version(): string {
   const path = new URL('../../package.json', import.meta.url)
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version

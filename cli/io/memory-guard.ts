@@ -11,7 +11,7 @@ import { isWithin, QUOTA_PATH } from '../../lib/wire/paths.ts'
 const MIB: number = 1 << 20
 
 function machineLimit(): MemoryLimit {
-  // Other systems report their caches as used.
+  // Systems other than Linux report their caches as used memory.
   const unused = (): number => totalmem() - process.memoryUsage.rss()
   return { bytes: totalmem(), freeBytes: process.platform === 'linux' ? freemem : unused }
 }

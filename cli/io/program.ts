@@ -1,8 +1,8 @@
-/** What `zk` and the small programs beside it share. */
+/** The code that `zk` shares with the small programs next to it. */
 import { commandError, errorText } from '../errors.ts'
 import { Terminal } from './terminal.ts'
 
-/** Prints an error on one or two lines, and sets the exit code. */
+/** Runs a program and sets the exit code. An error is printed on one or two lines. */
 export async function runProgram(
   run: (terminal: Terminal) => Promise<number>,
   isJson: boolean = false,

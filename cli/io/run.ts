@@ -4,12 +4,12 @@ import { shownName } from '../../lib/base/shown.ts'
 import { CommandError, EXIT_SKIPPED, stopped } from '../errors.ts'
 import type { Terminal } from './terminal.ts'
 
-/** How long a command on many znodes may take to say how far it came. */
+/** How long a stopped command may take to report how far it got. */
 const LAST_WORDS_MS = 2000
 const WARNINGS_MAX = 20
 
 export class Run {
-  /** Throws instead of printing a result after the stop. */
+  /** A terminal that throws instead of printing a result once the command has been stopped. */
   readonly terminal: Terminal
   /** The znodes that a walk has left out. */
   readonly skipped: Set<string> = new Set()
@@ -26,7 +26,7 @@ export class Run {
     return this.#stop.signal
   }
 
-  /** The result of the work. After `stop`, it rejects soon, even if no server answers. */
+  /** Waits for the work. After `stop`, it rejects soon, even if no server answers. */
   async result<T>(work: Promise<T>): Promise<T> {
     try {
       return await new Promise<T>((resolve, reject) => {
@@ -60,7 +60,7 @@ export class Run {
     this.terminal.printError(`Insufficient permission : ${shownName(path)} is skipped, ${reason}`)
   }
 
-  /** Sums up the warnings. Returns the exit code that they cause. */
+  /** Prints a summary of the skipped znodes, and returns the exit code for them. */
   endSkipping(): number | undefined {
     const { size } = this.skipped
     if (size > WARNINGS_MAX) this.terminal.printError(`${size} znodes are skipped in all`)

@@ -30,10 +30,16 @@ export interface SessionOptions {
   readonly settings: Settings
   readonly terminal: Terminal
   readonly version: string
-  /** Behaves like zkCli.sh: errors have one line, and changes of the connection are printed. */
+  /**
+   * If true, the session behaves like zkCli.sh: errors have one line, and changes of the connection
+   * are printed.
+   */
   readonly isClassic: boolean
   readonly isJson: boolean
-  /** A user works in the shell of `zk`: paths may be relative, and an expired session is renewed. */
+  /**
+   * True in the interactive shell of `zk`, where paths may be relative and an expired session is
+   * renewed.
+   */
   readonly isInteractive?: boolean
 }
 
@@ -84,7 +90,9 @@ export class Session {
     return this.#options.isClassic
   }
 
-  /** Where relative paths begin. Undefined: a script has not used `cd`. */
+  /**
+   * The znode that relative paths start from. It is undefined in a script that hasn't used `cd`.
+   */
   get here(): string | undefined {
     return this.#here
   }
@@ -132,7 +140,7 @@ export class Session {
     return this.#running !== undefined
   }
 
-  /** Returns the exit code; never rejects. */
+  /** Runs a command and returns its exit code. It never rejects. */
   async execute([name = '', ...words]: readonly string[]): Promise<number> {
     const { terminal, isJson, isClassic } = this.#options
     const run = new Run(terminal)

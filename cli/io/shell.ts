@@ -48,7 +48,7 @@ export async function runShell(
   for (;;) {
     prompt()
     const line = await keyboard.next()
-    // Ctrl-D leaves the cursor behind the prompt.
+    // Ctrl-D leaves the cursor after the prompt.
     if (line === undefined && isUser) terminal.print('')
     if (line === undefined) break
     const words = wordsOf(line)

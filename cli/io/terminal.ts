@@ -10,12 +10,12 @@ import { shownText } from '../../lib/base/shown.ts'
 import type { Result } from '../command.ts'
 import { progressText } from '../progress.ts'
 
-/** Text has no lower bytes than the bell. */
+/** The lowest byte that occurs in text. Data with lower bytes is treated as binary. */
 const BELL = 0x07
 const MINUTE_MS = 60_000
-/** A bar is not drawn more often. */
+/** The minimum time between two drawings of the progress bar. */
 const DRAW_MS = 100
-/** Each locale has short names for some time zones only. */
+/** The locales to try, because each has short names for only some time zones. */
 const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-IN']
 
 /** The short name of this machine's time zone at a date: `CET`. */
@@ -63,7 +63,10 @@ export class Terminal {
     this.#signal = signal
   }
 
-  /** The same terminal for one command: printing a result throws after the signal is aborted. */
+  /**
+   * Returns a view of this terminal for one command. Once the signal has aborted, printing a result
+   * throws.
+   */
   until(signal: AbortSignal): Terminal {
     return new Terminal(this.#out, this.#err, signal)
   }
@@ -72,7 +75,7 @@ export class Terminal {
     this.write(`${text}\n`)
   }
 
-  /** Without a newline behind it. */
+  /** Prints text without adding a newline. */
   write(text: string): void {
     this.#signal?.throwIfAborted()
     if (this.#out.isTTY === true) this.endProgress()
@@ -86,15 +89,16 @@ export class Terminal {
     }
   }
 
-  /** Waits for the reader of a pipe. What it has not taken stays in our memory. */
+  /** Waits until a pipe's reader has caught up, because unread output stays in our memory. */
   async drained(): Promise<void> {
     const out = this.#out
     if (out instanceof Writable && out.writableNeedDrain) await once(out, 'drain')
   }
 
   /**
-   * Prints the value of a znode. A terminal gets `text`. A file of its own gets the bytes, and so
-   * does every program if they are no text. Other output is read by lines, so it gets a newline.
+   * Prints the value of a znode. A terminal gets `text`. A file that holds only this value gets the
+   * raw bytes, and so does any program if the bytes aren't text. All other output ends with a
+   * newline.
    */
   printValue(
     text: string,
@@ -114,7 +118,7 @@ export class Terminal {
     write(this.#err, `${text}\n`)
   }
 
-  /** Draws a bar on a terminal, in place of the one before. */
+  /** Draws a progress bar on a terminal, replacing the previous one. */
   progress(what: string, done: number, total: number | undefined): void {
     const nowMs = performance.now()
     if (this.#err.isTTY !== true || nowMs - this.#drawnMs < DRAW_MS) return

@@ -8,14 +8,17 @@ import type { Terminal } from './terminal.ts'
 export interface ToolWorld {
   readonly settings: Settings
   readonly terminal: Terminal
-  /** The user has stopped the command. */
+  /** Aborts when the user stops the command. */
   readonly signal: AbortSignal
   readonly wantsJson: boolean
-  /** The user types commands, one after the other. */
+  /** True if the command was typed in the interactive shell. */
   readonly isShell: boolean
   /** Asks on a terminal, and throws unless the user agrees. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
-  /** The user's session; or one with `addresses`, which ends with the command. */
+  /**
+   * Returns a job on the user's session. With `addresses`, it opens a new session that ends with
+   * the command.
+   */
   readonly job: (addresses?: string) => Promise<Job>
 }
 

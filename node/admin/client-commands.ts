@@ -21,7 +21,7 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   })),
   command('watches', ['wchc'], (view, query) => ({
     session_id_to_watched_paths: keyed(view.watchesBySession()),
-    // For the dashboard. Apache lists no watches of children.
+    // This option is for the dashboard. Apache's answer doesn't include child watches.
     ...(query.get('children') === 'true' && {
       session_id_to_watched_parents: keyed(view.childWatchesBySession()),
     }),
@@ -43,7 +43,10 @@ function keyed(groups: Groups<string | bigint, JsonValue>): JsonEntries {
   return new JsonEntries(mapped(groups, ([key, values]) => [String(key), values]))
 }
 
-/** Empty on learners, which do not expire sessions; local sessions are not listed. */
+/**
+ * Lists the global sessions by their expiry time. The list is empty on learners, which don't expire
+ * sessions.
+ */
 function expiryTimes(view: AdminView): JsonValue {
   const sessions = view.sessions()
   const buckets = sessions.kind === 'expiring' ? sessions.global : []

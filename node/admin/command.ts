@@ -3,7 +3,7 @@
 import type { JsonEntries, JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
-/** Parameters of the query; the last one of each name counts. */
+/** The query parameters of a request. If a name is repeated, the last value counts. */
 export type Query = ReadonlyMap<string, string>
 
 export interface Command {
@@ -12,9 +12,14 @@ export interface Command {
   readonly aliases: readonly string[]
   /** False for commands that are answered before there is a quorum. */
   readonly needsServer: boolean
-  /** The command changes something: other machines need credentials for it. */
+  /**
+   * True if the command changes something, so that requests from other machines need credentials.
+   */
   readonly isChange?: boolean
-  /** Entries before `command` and `error`; an entry `error` replaces the latter. */
+  /**
+   * Runs the command, and returns the entries that precede `command` and `error`. An entry named
+   * `error` replaces the default one.
+   */
   readonly run: (view: AdminView, query: Query) => JsonObject | JsonEntries
 }
 

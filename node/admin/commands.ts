@@ -11,7 +11,7 @@ import { SERVER_COMMANDS } from './server-commands.ts'
 import { SHED } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
-/** Commands with bodies, credentials and rate limits. The HTTP side carries them out. */
+/** The commands that have bodies, credentials and rate limits. The HTTP layer runs them itself. */
 export const SNAPSHOT_COMMANDS: ReadonlyMap<string, 'snapshot' | 'restore'> = new Map([
   ['snapshot', 'snapshot'],
   ['snap', 'snapshot'],
@@ -30,7 +30,7 @@ const BY_NAME: ReadonlyMap<string, Command> = new Map(
   COMMANDS.flatMap(each => [each.name, ...each.aliases].map(name => [name, each] as const)),
 )
 
-/** Primary names, sorted: the listing of `/commands`. */
+/** The primary names of all commands, sorted as `/commands` lists them. */
 export const COMMAND_NAMES: readonly string[] = [
   ...COMMANDS.map(each => each.name),
   'snapshot',
@@ -41,7 +41,9 @@ export const COMMAND_NAMES: readonly string[] = [
 
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'
 
-/** The command of that name or alias, unless the HTTP side carries it out. */
+/**
+ * Finds a command by its name or an alias. Commands that the HTTP layer runs itself aren't found.
+ */
 export function findCommand(name: string): Command | undefined {
   return BY_NAME.get(name)
 }
@@ -50,7 +52,7 @@ export function findCommand(name: string): Command | undefined {
 export function runCommand(name: string, view: AdminView, query: Query): Pieces {
   const found = findCommand(name)
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
-  // As Apache: the answer gives the primary name only if the command has run.
+  // As in Apache, the answer has the primary name only if the command has run.
   if (found.needsServer && !view.isServing()) return commandAnswer(name, [], NOT_SERVING)
   const fields = found.run(view, query)
   const entries = fields instanceof JsonEntries ? fields.entries : Object.entries(fields)
@@ -60,8 +62,8 @@ export function runCommand(name: string, view: AdminView, query: Query): Pieces 
 type Entries = Iterable<readonly [string, JsonValue]>
 
 /**
- * The text of an answer: the entries, then `command` and `error`. An entry `error` replaces the
- * latter.
+ * Formats an answer: first the entries, then `command` and `error`. An entry named `error` replaces
+ * the default one.
  */
 export function commandAnswer(name: string, entries: Entries, error: string | null): Pieces {
   return printJson(new JsonEntries(withOutcome(name, entries, error)))

@@ -16,11 +16,11 @@ import { mntrText } from './mntr.ts'
 import type { AdminView, ConnectionView, ExpiryBucket, Groups, HostAndPort } from './view.ts'
 
 interface Word {
-  /** The answer while the member does not serve; undefined: the normal answer. */
+  /** The answer while the member doesn't serve, or undefined to give the normal answer. */
   readonly whenNotServing: string | undefined
-  /** In pieces if clients can make it long. */
+  /** Returns the answer. It comes in pieces if its length depends on the clients. */
   readonly answer: (view: AdminView, argument: bigint) => string | Pieces
-  /** A number follows the word. */
+  /** True if a number follows the word. */
   readonly hasArgument?: boolean
 }
 
@@ -53,7 +53,7 @@ const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
   ['wchs', serving(watchSummaryText)],
 ])
 
-/** Whether the word exists. Anything else in its place is the length of a frame. */
+/** Whether these four bytes are a known command. Otherwise they are the length of a frame. */
 export function isFourLetterWord(text: string): boolean {
   return WORDS.has(text)
 }
@@ -62,8 +62,8 @@ export function isFourLetterWord(text: string): boolean {
 type Whitelist = ReadonlySet<string>
 
 /**
- * Parses the comma list; `*` is all, `srvr` is always allowed, `isro` when read-only mode is on.
- * `list` is undefined where the key is absent.
+ * Parses the whitelist, where `*` allows everything. `srvr` is always allowed, and `isro` is
+ * allowed in read-only mode. `list` is undefined if the key isn't set.
  */
 export function parseWhitelist(
   list: string | undefined,
@@ -98,7 +98,7 @@ export function handleFourLetterWord(
   return piecesOf(known, view, argument ?? 0n)
 }
 
-/** The word is executed when the caller reads the first piece. */
+/** Yields an answer lazily, so that the command runs only when the caller reads the first piece. */
 function* piecesOf({ answer }: Word, view: AdminView, argument: bigint): Pieces {
   const text = answer(view, argument)
   yield* typeof text === 'string' ? [text] : text
@@ -215,7 +215,10 @@ function confText(view: AdminView): string {
   return `${lines.join('\n')}\n${quorumConfText(view)}`
 }
 
-/** Has no line break at the end, like the text of the configuration. */
+/**
+ * The ensemble's part of the answer to `conf`. Like the text of the configuration, it has no final
+ * line break.
+ */
 function quorumConfText(view: AdminView): string {
   const quorum = view.quorum()
   if (quorum === undefined) return ''

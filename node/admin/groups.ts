@@ -1,4 +1,7 @@
-/** Collections that clients can make long. They may change while they are read. */
+/**
+ * Helpers for printing collections that clients can make very large, and that may change while they
+ * are read.
+ */
 import type { Groups } from './view.ts'
 
 interface Sized<T> extends Iterable<T> {
@@ -20,8 +23,8 @@ export function groups<A, B, K, V>(
 }
 
 /**
- * Gives no more items than there were at the start. Otherwise items that are removed and added
- * again could make an endless answer.
+ * Yields at most as many items as the collection had at the start. Otherwise items that are removed
+ * and added again could make an endless answer.
  */
 export function* firstOf<T>(items: Sized<T>): Generator<T> {
   let left = items.size
@@ -31,7 +34,7 @@ export function* firstOf<T>(items: Sized<T>): Generator<T> {
   }
 }
 
-/** As `Array.map`, but each item is converted only when it is read. */
+/** Like `Array.map`, but each item is converted only when it is read. */
 export function* mapped<T, V>(items: Iterable<T>, valueOf: (item: T) => V): Generator<V> {
   for (const item of items) yield valueOf(item)
 }

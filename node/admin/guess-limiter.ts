@@ -1,8 +1,11 @@
 /** How many wrong passwords an address may try at once. */
 const GUESSES_AT_ONCE = 10
-/** Pause before each further one. */
+/** The pause that is required before each further guess. */
 const GUESS_INTERVAL_MS = 1000
-/** Above this, the address without a guess for the longest time is forgotten. */
+/**
+ * The most addresses that are tracked. Beyond that, the one that has been quiet the longest is
+ * forgotten.
+ */
 const ADDRESSES_MAX = 10_000
 
 interface Guesses {
@@ -12,9 +15,9 @@ interface Guesses {
 }
 
 /**
- * Limits how many passwords each address can guess. A repeated wrong password is no guess: pages
- * and scripts that still have an old one do not shut out the user who types the new one. Callers
- * pass a digest of each password, so that memory stays bounded.
+ * Limits how many passwords each address can guess. Repeating a wrong password doesn't count, so
+ * pages and scripts that still use an old password don't lock out the user who types the new one.
+ * Callers pass a digest of each password, so that memory stays bounded.
  */
 export class GuessLimiter {
   readonly #byAddress = new Map<string, Guesses>()
@@ -26,7 +29,7 @@ export class GuessLimiter {
     return last === password ? 0 : Math.max(0, waitMs)
   }
 
-  /** Returns false if the password is repeated. */
+  /** Records a wrong password. Returns false if the address has tried it before. */
   wasWrong(address: string, password: string, nowMs: number): boolean {
     const network = networkOf(address)
     const { forgottenAtMs = nowMs, last } = this.#byAddress.get(network) ?? {}
@@ -44,7 +47,10 @@ export class GuessLimiter {
   }
 }
 
-/** A customer of a provider has a whole IPv6 network, /64. `address` has no `::`. */
+/**
+ * Returns the /64 network of an IPv6 address, because one customer of a provider controls all of
+ * it. `address` must be written without `::`.
+ */
 function networkOf(address: string): string {
   return address.split(':').slice(0, 4).join(':')
 }

@@ -17,7 +17,8 @@ export function successorsOf({ learners, committedConfig }: Leadership): readonl
 }
 
 /**
- * Why this member cannot hand over its leadership, to `to` or to any voter; undefined if it can.
+ * Returns why this member can't hand its leadership over to `to`, or to any voter. Returns
+ * undefined if it can.
  */
 export function handOverRefusal(member: Leadership, to: PeerId | undefined): string | undefined {
   if (member.role !== 'leading') return NOT_LEADING

@@ -12,7 +12,7 @@ export class JsonDouble {
   }
 }
 
-/** An object that clients can make long: it is printed while it is read. */
+/** A JSON object that may be very large, so its entries are printed as they are produced. */
 export class JsonEntries {
   readonly entries: Iterable<readonly [string, JsonValue]>
 
@@ -21,12 +21,18 @@ export class JsonEntries {
   }
 }
 
-/** A Map is an object. Any other iterable is an array, and is printed while it is read. */
+/**
+ * A value to print. A Map becomes an object. Any other iterable becomes an array, which is printed
+ * as it is read.
+ */
 export type JsonValue = JsonLeaf | JsonEntries | JsonObject | Iterable<JsonValue>
 
 type JsonLeaf = string | number | bigint | boolean | null | JsonDouble
 
-/** Its keys are printed in the order written. If the keys are data, build a Map. */
+/**
+ * A JSON object, whose keys are printed in the order in which they were written. Use a Map if the
+ * keys come from data.
+ */
 export type JsonObject = { readonly [key: string]: JsonValue }
 
 /**

@@ -5,10 +5,10 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import { ownsEphemerals } from '../pipeline/shed.ts'
 import type { LoadView } from './view.ts'
 
-/** The figures cover the last two intervals. */
+/** The interval between samples. The figures cover the last two intervals. */
 export const LOAD_SAMPLE_MS = 5000
 
-/** Times are totals since the start of the process. */
+/** CPU times, as totals since the process started. */
 export interface CpuTimes {
   readonly processMs: number
   /** CPU time of the one thread that serves requests. */
@@ -26,7 +26,10 @@ export interface CpuTimes {
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
-/** CPU pressure explains high percentiles of latency, so it is remembered for longer than those. */
+/**
+ * How many samples the peak of CPU pressure covers. It explains high latency percentiles, so it is
+ * remembered for longer than they are.
+ */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 
 interface Sample extends CpuTimes {
@@ -60,7 +63,7 @@ export class LoadMeter {
     return { ...this.#figures, ephemeralOwners, cpuPressure: Math.max(0, ...this.#pressures) }
   }
 
-  /** Call it every LOAD_SAMPLE_MS. */
+  /** Takes a sample. Call it every LOAD_SAMPLE_MS. */
   sample(cpu: CpuTimes, atMs: number): void {
     const { database, metrics, stats } = this.#pipeline
     const reads = stats.packetsSent - metrics.updatelatency.count
@@ -99,7 +102,8 @@ function figuresBetween(
 ): Pick<LoadView, 'utilization' | 'writeUtilization' | 'readsPerSecond'> {
   const grown = (key: Exclude<keyof Sample, 'zxid'>): number => Math.max(0, last[key] - first[key])
   const [elapsedMs, cpuMs, reads] = [grown('atMs'), grown('processMs'), grown('reads')]
-  // On a crowded machine, a thread that never sleeps is saturated with a fraction of a core.
+  // Leave out the time spent waiting for a core. On a crowded machine, a thread can be saturated
+  // while it gets only a fraction of one.
   const ofThread = grown('threadMs') / Math.max(1, elapsedMs - grown('threadWaitMs'))
   const utilization = Math.min(1, Math.max(ofThread, cpuMs / elapsedMs / last.limitCores))
   const isSameEpoch = epochOf(first.zxid) === epochOf(last.zxid)

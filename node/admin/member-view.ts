@@ -1,4 +1,4 @@
-/** What administrators and monitoring see of a running member: AdminView over the pipeline. */
+/** Implements AdminView, which is what administrators and monitoring see of a running member. */
 
 import { keyBeside, type Metrics } from '../../lib/base/metrics.ts'
 import type { Clock, Hash, LogLevel, Timers } from '../../lib/base/ports.ts'
@@ -65,13 +65,13 @@ export interface SystemInfo {
   /** The keys of `envi`, in order. */
   environment(): readonly (readonly [key: string, value: string])[]
   fileDescriptors(): FileDescriptorCounts
-  /** Bytes of all files in a directory; 0 when it is missing. */
+  /** The total size of the files in a directory, or 0 if the directory is missing. */
   directoryBytes(dir: string): number
   /** The bytes of a file, in pieces. */
   readFile(path: string): AsyncIterable<Uint8Array>
   setLogLevel(level: LogLevel): void
   fileBytes(path: string): number
-  /** When it was last written, milliseconds since 1970; undefined when it is missing. */
+  /** When a file was last written, in milliseconds since 1970, or undefined if it is missing. */
   fileTimeMs(path: string): number | undefined
 }
 
@@ -157,7 +157,8 @@ export class MemberView implements AdminView {
   ruokFailure(): string | undefined {
     if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
     const kind = this.#ensemble?.describe().question?.kind
-    // The other questions can end when another pod restarts, which a failed probe would prevent.
+    // Fail only for these two kinds. The other situations can resolve themselves when another pod
+    // restarts, which a failed probe would prevent.
     if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
     return `This member waits for a decision (${kind}): see its log, or zk recover\n`
   }
@@ -199,7 +200,10 @@ export class MemberView implements AdminView {
     }
   }
 
-  /** Cached, because four gauges read them one after the other, and there may be thousands. */
+  /**
+   * The quota figures. They are cached, because four gauges read them in a row and there may be
+   * thousands of quotas.
+   */
   quotas(): QuotaCounts {
     const { lastZxid } = this.#pipeline.database
     if (this.#quotas?.zxid !== lastZxid) {
@@ -495,7 +499,10 @@ function sessionOf(watcher: Watcher): SessionId {
   return watcher instanceof Connection ? watcher.sessionId : (0n as SessionId)
 }
 
-/** Several znodes of one namespace may have quotas. */
+/**
+ * Adds a value to the sum of its namespace, because several znodes in one namespace may have
+ * quotas.
+ */
 function add(sums: Map<string, number>, namespace: string, value: number): void {
   const key = keyBeside(sums, namespace)
   sums.set(key, (sums.get(key) ?? 0) + value)

@@ -13,10 +13,7 @@ interface Outcome {
   readonly error: string | null
 }
 
-/**
- * The answer to `hand_over` from a member that is not the leader: the request belongs to another
- * one.
- */
+/** The answer to `hand_over` from a member that is not the leader, and can't handle the request. */
 export const NOT_LEADING = 'this member does not lead'
 
 const DONE: Outcome = { status: 200, error: null }
@@ -31,8 +28,9 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
 ])
 
 /**
- * The data of this member is right. With `?voters=1,2` all other members become observers. With
- * `?token=` the decision counts only while `disks` shows that token.
+ * Implements `recover`, which declares this member's data to be the right history. With
+ * `?voters=1,2`, all other members become observers. With `?token=`, the command works only while
+ * `disks` shows that token.
  */
 async function recover(view: AdminView, query: Query): Promise<Outcome> {
   const text = query.get('voters')
@@ -62,7 +60,7 @@ function handOver(view: AdminView, query: Query): Outcome {
   return error === null ? DONE : { status: 409, error }
 }
 
-/** `?level=debug`, valid until the next start. */
+/** Sets the log level from `?level=debug`. It applies until the member restarts. */
 function setLogLevel(view: AdminView, query: Query): Outcome {
   const text = query.get('level')
   const level = LEVELS.find(name => name === text)

@@ -86,7 +86,10 @@ function clientAddressText(member: MemberView | undefined): string {
 const PENDING_DECISION =
   'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
 
-/** Apache has none of these. They appear whether the member serves or not. */
+/**
+ * The fields that describe problems. Apache has none of them, and they appear whether or not the
+ * member serves.
+ */
 function problemFields(view: AdminView): ProblemFields {
   const { setAside, problem } = view.disk()
   const memoryProblem = view.memory().problem
@@ -100,7 +103,10 @@ function problemFields(view: AdminView): ProblemFields {
   return fields
 }
 
-/** What `zk recover` and the operator show before a person decides. Apache has no such command. */
+/**
+ * Implements `disks`, which `zk recover` and the operator show before an administrator chooses a
+ * history. Apache has no such command.
+ */
 function disks(view: AdminView): DisksFields {
   const quorum = view.quorum()
   const all = view.disks()

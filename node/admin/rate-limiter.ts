@@ -1,7 +1,10 @@
-/** Pause between two uses of a command that changes something, if other machines send it. */
+/**
+ * The minimum time between two uses of a command that changes something, for requests from other
+ * machines.
+ */
 export const REMOTE_CHANGE_INTERVAL_MS = 1000
 
-/** One use per interval: the limit on commands over HTTP that change something. */
+/** Allows one use per interval. It limits the HTTP commands that change something. */
 export class RateLimiter {
   readonly #intervalMs: number
   #nextAtMs = Number.NEGATIVE_INFINITY

@@ -1,4 +1,4 @@
-/** What `zk doctor` needs from a member to say what will go wrong next. */
+/** Collects the figures from which `zk doctor` predicts problems. */
 import { largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { watchCount } from '../pipeline/limits/session-limits.ts'
@@ -35,7 +35,8 @@ export class RiskMonitor {
     if (volume === undefined) return
     const { intervalMs, retainCount } = config.storage.purge
     const usedBytes = volume.sizeBytes - volume.freeBytes
-    // Files that are purged pile up only at first. What lasts is the growth of the tree.
+    // With purging, snapshots and logs only accumulate at first. In the long run, disk use grows
+    // with the tree.
     const retainedBytes =
       intervalMs > 0 ? usedBytes - this.#fileBytes() + retainCount * treeBytes : usedBytes
     this.#disk.add(nowMs, retainedBytes)

@@ -71,7 +71,9 @@ function sortedProperties(view: AdminView): JsonEntries {
   return new JsonEntries([...view.systemProperties()].sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/** The id tells members of one machine apart. */
+/**
+ * The answer to `disk`. It includes the server id, to tell several members on one machine apart.
+ */
 function diskFields(view: AdminView): JsonObject {
   const volume = view.volume()
   return {

@@ -28,7 +28,7 @@ export async function shedConnections(view: AdminView, body: string): Promise<Ou
   return { status: 200, error: null, fields }
 }
 
-/** A text is the reason for a refusal. */
+/** Parses the request. If it is invalid, returns the reason as a string. */
 function requestIn(body: string): ShedRequest | string {
   if (body.trim() === '') return 'Request body is required'
   let request: Readonly<Record<string, unknown>> | null

@@ -1,8 +1,8 @@
-/** How fast a figure grows, such as the used part of a disk, for `/commands/outlook`. */
+/** Measures how fast a figure grows, such as the used part of a disk, for `/commands/outlook`. */
 
 export const SAMPLE_MS = 5000
 
-/** Ten minutes, six hours and a week. */
+/** The periods over which growth is measured: ten minutes, six hours and a week. */
 const PERIODS = [
   { everyMs: SAMPLE_MS, count: 120 },
   { everyMs: 5 * 60_000, count: 72 },
@@ -12,9 +12,9 @@ const PERIODS = [
 const SAMPLES_MIN = 6
 
 export interface Growth {
-  /** The time that was measured. */
+  /** The length of the measured period. */
   readonly seconds: number
-  /** 0: it does not grow steadily. */
+  /** The growth per second, or 0 if the figure doesn't grow steadily. */
   readonly perSecond: number
 }
 
@@ -35,7 +35,7 @@ export class Trend {
     }
   }
 
-  /** One for each period that has enough samples, the shortest first. */
+  /** Returns the growth over each period that has enough samples, shortest period first. */
   growths(): readonly Growth[] {
     const measured = this.#periods.filter(({ samples }) => samples.length >= SAMPLES_MIN)
     return measured.map(({ samples }) => growthOf(samples))
@@ -43,8 +43,8 @@ export class Trend {
 }
 
 /**
- * Compares the lowest values of three thirds, and takes the smaller step. So neither a figure that
- * rises and falls nor a single jump counts as growth.
+ * Splits the samples into thirds, compares their minimums, and takes the smaller of the two
+ * increases. So neither a figure that rises and falls nor a single jump counts as growth.
  */
 function growthOf(samples: readonly Sample[]): Growth {
   const count = Math.floor(samples.length / 3)

@@ -1,5 +1,5 @@
 /**
- * What the answers for administrators and monitoring need to know about the member: plain data,
+ * The interface through which admin commands and metrics read the member. It returns plain data,
  * read at the moment of the call. `member-view.ts` implements it; the tests have a fake.
  */
 
@@ -18,11 +18,14 @@ import type { Growth } from './trend.ts'
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'
 
 export interface AdminView {
-  /** `3.9.6-<hash>, built on yyyy-MM-dd HH:mm UTC`. */
+  /** The version, in the form `3.9.6-<hash>, built on yyyy-MM-dd HH:mm UTC`. */
   readonly version: string
   readonly metrics: Metrics
   readonly stats: ServerStats
-  /** Undefined with the default provider. Decides the format of `mntr` and what `srst` resets. */
+  /**
+   * Set only with the Prometheus metrics provider, which changes the format of `mntr` and what
+   * `srst` resets.
+   */
   readonly prometheus: PrometheusView | undefined
 
   /** False while the member looks for a leader, synchronises or starts. */
@@ -39,16 +42,22 @@ export interface AdminView {
   digests(): readonly DigestView[]
   sessions(): SessionsView
   sessionCounts(): SessionCounts
-  /** Paths by owner; owners without ephemerals are left out. */
+  /**
+   * The paths of ephemeral znodes, by the session that owns them. Sessions without any are left
+   * out.
+   */
   ephemerals(): Groups<SessionId, string>
-  /** The data watch table only: not the child watches. */
+  /** The paths of data watches, by session. Child watches aren't included. */
   watchesBySession(): Groups<SessionId, string>
   watchesByPath(): Groups<string, SessionId>
   watchSummary(): WatchSummary
-  /** The watches that `watch_count` counts besides. */
+  /** The paths of child watches, by session. `watch_count` includes these too. */
   childWatchesBySession(): Groups<SessionId, string>
 
-  /** Client connections of one kind of port, or all; includes those of four-letter words. */
+  /**
+   * The client connections of the secure port, the plain port, or both. Connections for four-letter
+   * words are included.
+   */
   connections(isSecure?: boolean): Iterable<ConnectionView>
   connectionCounts(): ConnectionCounts
   resetConnectionStats(): void
@@ -64,7 +73,7 @@ export interface AdminView {
   volume(): VolumeSpace | undefined
   disk(): DiskView
   memory(): MemoryView
-  /** The configuration file as it was read; null in a quorum, as Apache answers. */
+  /** The configuration file as it was read. As in Apache, it is null on a member of an ensemble. */
   initialConfiguration(): string | null
   /** The newest snapshot taken or loaded; undefined before the first. */
   lastSnapshot(): SnapshotView | undefined
@@ -81,21 +90,27 @@ export interface AdminView {
   traceMask(): bigint
   setTraceMask(mask: bigint): void
 
-  /** Undefined in standalone. */
+  /** The state of the ensemble, or undefined on a standalone server. */
   quorum(): QuorumView | undefined
   resetObserverConnectionStats(): void
   /** Begins to hand over the leadership. Returns why that is not possible, or null. */
   handOver(to: PeerId | undefined): string | null
-  /** This member's disk first, then those that it has heard. Empty on a standalone member. */
+  /**
+   * The report of this member's disk, followed by those that it has received. Empty on a standalone
+   * server.
+   */
   disks(): Disks
   /** See `AdminOperations.recover`. */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
-  /** Closes this share of the connections, and counts them. Undefined: another call runs. */
+  /**
+   * Closes a share of the connections, and returns their number. Returns undefined if another call
+   * is still running.
+   */
   readonly shedConnections: (request: ShedRequest) => Promise<number | undefined>
   /** Fails the readiness probe for this time, so that load balancers send no new clients. */
   withdraw(forMs: number): void
   isWithdrawn(): boolean
-  /** Applies at once, until the next start. */
+  /** Changes the log level immediately. The change lasts until the member restarts. */
   setLogLevel(level: LogLevel): void
 
   /**
@@ -108,7 +123,9 @@ export interface AdminView {
 
 /** What the Prometheus exporter adds to the metrics of the member. */
 export interface PrometheusView {
-  /** Over the last minute, or since the last scrape; NaN if nothing was observed. */
+  /**
+   * A quantile over the last minute, or since the last scrape. It is NaN if nothing was observed.
+   */
   quantile(summary: Summary, q: number): number
   /** Samples of the process and its runtime, from the last collection. */
   processSamples(): Iterable<PrometheusSample>
@@ -116,7 +133,7 @@ export interface PrometheusView {
 
 export interface PrometheusSample {
   readonly name: string
-  /** In the order in which they are printed. */
+  /** The labels, in the order in which they are printed. */
   readonly labels: readonly (readonly [name: string, value: string])[]
   readonly value: number
 }
@@ -127,7 +144,10 @@ export interface LoadView {
   readonly utilization: number
   /** An estimate of the part of `utilization` that the ensemble's writes caused. */
   readonly writeUtilization: number
-  /** Includes pings and watch events, which also move to another member with their client. */
+  /**
+   * The rate of reads. It includes pings and watch events, because that load also moves with a
+   * client to another member.
+   */
   readonly readsPerSecond: number
   /** The share of all requests that came from the busiest connection. */
   readonly busiestClientShare: number
@@ -139,15 +159,15 @@ export interface LoadView {
   readonly cpuPressure: number
 }
 
-/** What may become a problem. Growth is in bytes. */
+/** The figures that point to future problems. Growth is measured in bytes. */
 export interface RiskView {
   readonly isPurging: boolean
   readonly memoryGrowth: readonly Growth[]
   readonly watchesGrowth: readonly Growth[]
   readonly diskGrowth: readonly Growth[]
-  /** With less free space, writes are refused. */
+  /** The member refuses writes when less disk space than this is free. */
   readonly diskReserveBytes: number
-  /** Only clients of this member are compared. */
+  /** The session with the most watches, among the clients of this member. */
   readonly mostWatches: SessionCount | undefined
   readonly mostEphemerals: SessionCount | undefined
   /** Undefined while the member doesn't serve, because replay may still repair ACLs. */
@@ -159,7 +179,7 @@ interface SessionCount {
   readonly count: number
 }
 
-/** The validity of a certificate: milliseconds since 1970. */
+/** The validity period of a certificate, in milliseconds since 1970. */
 export interface CertificateView {
   readonly fromMs: number
   readonly untilMs: number
@@ -168,16 +188,21 @@ export interface CertificateView {
 }
 
 export interface TreeCounts {
-  /** As Apache counts: the root counts twice, so an empty server has 5. */
+  /**
+   * The number of znodes as Apache counts them. The root counts twice, so an empty server has 5.
+   */
   readonly nodeCount: number
   readonly ephemeralCount: number
-  /** Data and child tables together. */
+  /** The number of data watches and child watches together. */
   readonly watchCount: number
   /** Bytes of all paths and data. */
   readonly approximateDataSizeBytes: number
 }
 
-/** By first path component, as in the gauge sets of the same names. */
+/**
+ * Quota limits and usage by the first component of the path, as the gauge sets of the same names
+ * report them.
+ */
 export interface QuotaCounts {
   readonly countLimit: ReadonlyMap<string, number | bigint>
   readonly bytesLimit: ReadonlyMap<string, number | bigint>
@@ -192,22 +217,25 @@ export interface DigestView {
 
 /** Sessions that expire in the same tick of the tracker. */
 export interface ExpiryBucket {
-  /** Wall clock, for the date in `dump`. */
+  /** The expiry time on the wall clock, which `dump` prints as a date. */
   readonly expiresAtMs: number
-  /** Monotonic clock, the key in the AdminServer's answer. */
+  /** The expiry time on the monotonic clock, which the AdminServer's answer uses as a key. */
   readonly expiresAtMonotonicMs: number
   readonly sessions: readonly { readonly id: SessionId }[]
 }
 
 /**
- * Collections that clients can make long. They are read while they are printed, and may change
- * meanwhile. A Map of arrays has this type too.
+ * Values grouped by key, of which there may be very many. They are read while they are printed, and
+ * may change meanwhile. A Map of arrays has this type too.
  */
 export interface Groups<K, V> extends Iterable<readonly [K, Iterable<V>]> {
   readonly size: number
 }
 
-/** A leader or standalone member expires sessions; a learner only knows the global ones. */
+/**
+ * The sessions of a member. A leader or standalone server knows when they expire, but a learner
+ * only knows which global sessions exist.
+ */
 export type SessionsView =
   | {
       readonly kind: 'expiring'
@@ -217,7 +245,7 @@ export type SessionsView =
     }
   | {
       readonly kind: 'learner'
-      /** With their time-outs in milliseconds. */
+      /** The global sessions, with their timeouts in milliseconds. */
       readonly global: ReadonlyMap<SessionId, number>
       readonly local: readonly ExpiryBucket[] | undefined
     }
@@ -234,7 +262,7 @@ export interface WatchSummary {
 }
 
 interface RemoteView {
-  /** Numeric, without brackets and zone: `127.0.0.1`, `::1`. */
+  /** The numeric address, without brackets or zone, such as `127.0.0.1` or `::1`. */
   readonly address: string
   readonly port: number
   /** Subject of the client's certificate. */
@@ -243,14 +271,17 @@ interface RemoteView {
 
 /** The sender of a request that changes something. */
 export interface CallerView extends RemoteView {
-  /** The request comes from this machine, without a proxy in between. */
+  /** True if the request comes from this machine, without a proxy in between. */
   readonly isLocal: boolean
 }
 
 export interface ConnectionView {
   readonly remote: RemoteView
   readonly secure: boolean
-  /** 1 while readable, plus 4 while replies wait for the socket; 0 for the asking connection. */
+  /**
+   * Imitates Java's selection key: 1 while the connection is readable, plus 4 while replies wait
+   * for the socket. It is 0 for the connection that asks.
+   */
   readonly interestOps: number
   readonly outstandingRequests: number
   readonly packetsReceived: number
@@ -259,32 +290,32 @@ export interface ConnectionView {
   readonly sessionId: SessionId
   /** The operation code of the last request; undefined before the first. */
   readonly lastOperation: number | undefined
-  /** Wall clock. */
+  /** When the session was established, on the wall clock. */
   readonly establishedAtMs: number
   readonly sessionTimeoutMs: number
   /** -1 before the first request. */
   readonly lastCxid: number
   readonly lastZxid: Zxid
-  /** Monotonic clock, 0 before the first reply. */
+  /** When the last reply was sent, on the monotonic clock. It is 0 before the first reply. */
   readonly lastResponseAtMs: number
   readonly lastLatencyMs: number
   readonly minLatencyMs: number
   readonly maxLatencyMs: number
   readonly averageLatencyMs: number
-  /** Wall clock: when the connection is closed if nothing arrives. */
+  /** When the connection will be closed if nothing arrives, on the wall clock. */
   readonly expiresAtMs: number
 }
 
 export interface ConnectionCounts {
-  /** Sockets, the asking one included. */
+  /** The number of open sockets, including the one that asks. */
   readonly alive: number
-  /** From 0 to 1, of the connection throttle. */
+  /** The probability that the connection throttle drops a new connection, from 0 to 1. */
   readonly dropProbability: number
   readonly outstandingTlsHandshakes: number
 }
 
 export interface ConfigurationView {
-  /** -1 when there is none. */
+  /** The plain client port, or -1 if there is none. */
   readonly clientPort: number
   readonly secureClientPort: number
   readonly dataDir: string
@@ -298,7 +329,7 @@ export interface ConfigurationView {
 }
 
 export interface DiskView {
-  /** Age of the write of the transaction log that is in progress; 0: there is none. */
+  /** How long the current write to the transaction log has been running, or 0 if there is none. */
   readonly logWriteMs: number
   /** Paths of the folders with data that was set aside, oldest first. */
   readonly setAside: readonly string[]
@@ -307,21 +338,24 @@ export interface DiskView {
 }
 
 export interface MemoryView {
-  /** What the member may use in all. */
+  /** The total memory that the member may use. */
   readonly limitBytes: number
-  /** What the tree needs, and from where on writes that add data are refused. */
+  /** The memory that the tree needs. From `treeMaxBytes` on, writes that add data are refused. */
   readonly treeBytes: number
   readonly treeMaxBytes: number
   readonly watchesBytes: number
   readonly watchesMaxBytes: number
-  /** Connections, watches, requests and replies. Above the limit, clients are disconnected. */
+  /**
+   * The memory for connections, watches, requests and replies. Above `clientsMaxBytes`, clients are
+   * disconnected.
+   */
   readonly clientsBytes: number
   readonly clientsMaxBytes: number
-  /** Counted since the start. Only the member that decides on writes refuses them. */
+  /** The writes refused since the start. Only the leader or a standalone server refuses writes. */
   readonly refusedWrites: number
   readonly refusedWatches: number
   readonly disconnections: number
-  /** What is refused, and why. */
+  /** Describes what the member refuses for lack of memory, and why. */
   readonly problem: string | undefined
 }
 
@@ -332,7 +366,7 @@ export interface DirectorySizes {
 
 export interface SnapshotView {
   readonly zxid: Zxid
-  /** Wall clock. */
+  /** When the snapshot was taken, on the wall clock. */
   readonly takenAtMs: number
   /** Logged transactions that the snapshot does not contain. */
   readonly txnsSince: number
@@ -361,19 +395,22 @@ export interface QuorumView {
   /** Undefined while no leader is known. */
   readonly leaderId: PeerId | undefined
   readonly leaderAddress: string | undefined
-  /** The leader before named the present one: there was no election. */
+  /** True if the previous leader appointed the current one, without an election. */
   readonly isAppointed: boolean
-  /** Each leader begins a new one. -1: this member has no leader. */
+  /** The current leader's epoch, or -1 if this member has no leader. */
   readonly epoch: number
-  /** On an observer: the member that it is attached to. */
+  /** For an observer, the member that it is attached to. */
   readonly observerMasterId: PeerId | undefined
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly refusal: string | undefined
-  /** A recovery would end the wait. */
+  /** True if `zk recover` would end the wait. */
   readonly awaitsDecision: boolean
-  /** This member serves, and so does a second ensemble: what the administrator can do. */
+  /**
+   * Set if this member and a second ensemble both serve. The text tells the administrator what to
+   * do.
+   */
   readonly split: string | undefined
-  /** A recovery has chosen this member, which waits for a quorum. */
+  /** True if `zk recover` has chosen this member, and it is waiting for a quorum. */
   readonly isChosen: boolean
   /** Why this member would refuse a recovery with any voters. */
   readonly recoveryRefusal: string | undefined
@@ -407,8 +444,8 @@ export interface LeaderView {
 }
 
 /**
- * `unproven`: the ACL allows it to every client, and the request from another machine proves no
- * identity.
+ * The result of an authorization. `unproven` means that the ACL allows everyone, but the request
+ * came from another machine without proving an identity.
  */
 export type Authorization = 'authorized' | 'unauthenticated' | 'denied' | 'unproven'
 
@@ -422,7 +459,7 @@ export interface SnapshotOperations {
   /** False when serializeLastProcessedZxid is off: no snapshot can be restored then. */
   readonly isRestorable: boolean
   readonly rateLimiterIntervalMs: number
-  /** Undefined if this member could take a snapshot for its tree now. */
+  /** Returns why this member can't restore a snapshot at the moment, or undefined if it can. */
   restoreRefusal(): string | undefined
   /** Writes a new snapshot file now. */
   take(): Promise<TakenSnapshot>

@@ -38,15 +38,15 @@ function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]):
   return false
 }
 
-/** No znode may have this list: -114. */
+/** The result for an ACL that no znode may have. The client gets error -114. */
 export const INVALID_ACL = 'invalid ACL'
-/** A null where Apache dereferences one: -5. */
+/** The result for an ACL with a null on which Apache would throw. The client gets error -5. */
 export const UNREADABLE_ACL = 'unreadable ACL'
 
 /**
- * The list that is stored for a create or setACL: duplicates are dropped, and `auth` entries are
- * replaced by the connection's own ids. There may be many ids and many entries. More than
- * `maxBytes` of them would fill the memory, and make a transaction that learners cannot read.
+ * Returns the ACL to store for a create or setACL. Duplicates are dropped, and `auth` entries are
+ * replaced by the connection's own ids. The result is limited to `maxBytes`, because a larger one
+ * could fill the memory and make a transaction that learners cannot read.
  */
 export function fixUpAcl(
   schemes: Schemes,
@@ -91,7 +91,10 @@ function isOpen(raw: readonly RawAcl[]): boolean {
   )
 }
 
-/** A request can hold tens of thousands of entries, so they are not compared in pairs. */
+/**
+ * Removes duplicate entries. A request can hold tens of thousands, so they aren't compared
+ * pairwise.
+ */
 function withoutDuplicates(raw: readonly RawAcl[]): Iterable<RawAcl> {
   if (raw.length === 1) return raw
   const byText = new Map<string, RawAcl>()
@@ -102,7 +105,7 @@ function withoutDuplicates(raw: readonly RawAcl[]): Iterable<RawAcl> {
   return byText.values()
 }
 
-/** Permissions and two length fields. */
+/** The fixed size of an entry, which has the permissions and two length fields. */
 const ENTRY_BYTES = 12
 
 /** Bytes that a list takes in a transaction. */

@@ -1,4 +1,6 @@
-/** Reads values in DER, the encoding of certificates. Bytes that are not DER give no parts. */
+/**
+ * Reads values in DER, the encoding of certificates. Malformed bytes are read as having no parts.
+ */
 
 /** The type of a value and the position of its content. */
 export interface Der {

@@ -5,7 +5,7 @@
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { type Der, derAt, parts, printOid } from './der.ts'
 
-/** Attributes that Java names. Others are shown by number, with their value in hex. */
+/** The attributes that Java prints by name. Others are shown by number, with their value in hex. */
 const KEYWORDS: ReadonlyMap<string, string> = new Map([
   ['2.5.4.3', 'CN'],
   ['2.5.4.6', 'C'],
@@ -19,10 +19,10 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
 ])
 
 const CONTEXT_0 = 0xa0
-/** UTF8, printable, T61, IA5, general, universal and BMP strings. */
+/** The DER tags of UTF8, printable, T61, IA5, general, universal and BMP strings. */
 const STRINGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e])
 
-/** `certificate` is in DER, and TLS has accepted it. */
+/** Returns the subject of a certificate in DER, which TLS must already have accepted. */
 export function subjectOf(certificate: Uint8Array): string {
   const [signed] = parts(certificate, derAt(certificate, 0))
   const fields = parts(certificate, signed!)
@@ -68,7 +68,10 @@ const VALUE = /(?:\s*#(?:[0-9a-f]{2})+\s*|\s*"(?:[^"\\]|\\.)*"\s*|(?:[^,;+<>"\\#
 const PAIR: string = `\\s*${TYPE}\\s*=${VALUE.source}`
 const NAME = new RegExp(`^(?:${PAIR}(?:[,;+]${PAIR})*)?$`, 'is')
 
-/** No certificate has a longer name, and checking a megabyte takes a quarter of a second. */
+/**
+ * The length limit for a name. No certificate has a longer one, and checking a megabyte would take
+ * a quarter of a second.
+ */
 const NAME_MAX = 10_000
 
 /** Whether Java would read the text as a name, so that an ACL may contain it. */

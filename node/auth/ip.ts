@@ -1,8 +1,8 @@
 /** Addresses and networks of the scheme `ip` (client.md "Permission check"). */
 
 /**
- * The bytes of an IPv4 dotted quad (4) or of an IPv6 address of 8 groups or one "::" (16);
- * undefined for anything else, zones and embedded IPv4 included.
+ * Parses an IPv4 address into 4 bytes, or an IPv6 address into 16. Returns undefined for anything
+ * else, including zones and embedded IPv4 addresses.
  */
 export function parseAddress(text: string): Uint8Array | undefined {
   return text.includes(':') ? parseIpv6(text) : parseIpv4(text)
@@ -66,7 +66,10 @@ interface Network {
   readonly bits: number
 }
 
-/** `address` or `address/bits`; undefined when it is not valid as the id of an ACL. */
+/**
+ * Parses `address` or `address/bits`. Returns undefined if the text isn't valid as the id of an
+ * ACL.
+ */
 export function parseNetwork(text: string): Network | undefined {
   const slash = text.indexOf('/')
   const address = parseAddress(slash < 0 ? text : text.slice(0, slash))

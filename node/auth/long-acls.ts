@@ -1,7 +1,10 @@
 import type { Acl, Id } from '../../lib/wire/records/data.ts'
 
 interface Known {
-  /** Number of ids when this was computed: connections gain ids but never lose one. */
+  /**
+   * The number of ids when this was computed. That reveals any change, because connections gain ids
+   * but never lose one.
+   */
   readonly idCount: number
   readonly byList: WeakMap<readonly Acl[], number>
 }

@@ -17,7 +17,10 @@ import {
 } from '../../lib/wire/records/quorum.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 
-/** The result of a chunk. `send` goes to the other side, even if the exchange failed. */
+/**
+ * The result of handling a chunk. `send` must be sent to the other side even if the exchange has
+ * failed.
+ */
 export type AuthStep =
   | { readonly state: 'open'; readonly send: Uint8Array }
   | {
@@ -25,7 +28,9 @@ export type AuthStep =
       readonly send: Uint8Array
       /** Bytes that came after the exchange, or instead of it. */
       readonly rest: Uint8Array
-      /** Undefined: the other side has not authenticated, and need not. */
+      /**
+       * The authenticated user, or undefined if the other side was accepted without authenticating.
+       */
       readonly user: string | undefined
     }
   | { readonly state: 'failed'; readonly send: Uint8Array; readonly reason: string }
@@ -34,15 +39,15 @@ export type AuthStep =
 export interface AuthExchange {
   /** The first bytes of the connecting side; empty on the accepting side. */
   readonly opening: Uint8Array
-  /** Chunks may be cut anywhere. */
+  /** Handles received bytes, which may be split into chunks anywhere. */
   push(chunk: Uint8Array): AuthStep
-  /** No more bytes will come, or the member stops waiting; `reason` says why. */
+  /** Ends the exchange because no more bytes will come, or the member has stopped waiting. */
   end(reason: string): AuthStep
 }
 
 const NOTHING: Uint8Array = new Uint8Array(0)
 const MAGIC_BYTES = 8
-/** Magic, status and the length of the token. */
+/** The size of the magic number, the status and the length of the token. */
 const PACKET_FIXED_BYTES = 16
 
 /** The reason of a failure that the accepting side has reported. */
@@ -111,7 +116,7 @@ export class AcceptingExchange implements AuthExchange {
   readonly #side: SaslSide
   readonly #isRequired: boolean
   #bytes: Uint8Array = NOTHING
-  /** The other side has begun to authenticate. */
+  /** True once the other side has begun to authenticate. */
   #hasBegun = false
 
   /**
@@ -144,8 +149,8 @@ export class AcceptingExchange implements AuthExchange {
   }
 
   /**
-   * In elections the member with the smaller id only asks the other one to connect back. It may
-   * send nothing after its id.
+   * Handles the end of the input. In an election, the member with the smaller id only asks the
+   * other one to connect back, so it may send nothing after its id.
    */
   end(reason: string): AuthStep {
     return this.#without(reason, NOTHING)
@@ -182,14 +187,14 @@ function packet(status: number, token: Uint8Array | null): Uint8Array {
   return writer.copy()
 }
 
-/** The first packet and the bytes behind it; undefined while the packet is incomplete. */
+/** Returns the first packet and the bytes after it, or undefined while the packet is incomplete. */
 function takePacket(
   bytes: Uint8Array,
 ): { readonly packet: QuorumAuthPacket; readonly rest: Uint8Array } | undefined {
   if (bytes.length < PACKET_FIXED_BYTES) return undefined
   const reader = new Reader(bytes, TOKEN_MAX_BYTES)
   const length = intAt(bytes, PACKET_FIXED_BYTES - 4)
-  // A token that is too long is an error before it has arrived.
+  // Reject a token that is too long without waiting for it to arrive.
   if (length <= TOKEN_MAX_BYTES && bytes.length < PACKET_FIXED_BYTES + length) return undefined
   const next = readQuorumAuthPacket(reader)
   return { packet: next, rest: bytes.slice(reader.position) }

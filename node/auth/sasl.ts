@@ -20,24 +20,27 @@ export interface ClientSaslOptions {
   readonly hash: Hash
   readonly passwordOf: PasswordOf
   readonly subtreesOf?: SubtreesOf
-  /** With it, all clients must use GSSAPI. Without it, all use DIGEST-MD5. */
+  /** If this is set, all clients must use GSSAPI. Otherwise they all use DIGEST-MD5. */
   readonly kerberos?: { readonly acceptor: Acceptor; readonly naming: Naming } | undefined
-  /** DIGEST-MD5 is refused. */
+  /** In FIPS mode, DIGEST-MD5 is refused. */
   readonly isFipsMode: boolean
   /** Users that pass every check. */
   readonly superUsers: readonly string[]
-  /** A client that fails may continue without a SASL identity, unless SASL is enforced. */
+  /**
+   * If true, a client that fails to log in may continue without a SASL identity, unless SASL is
+   * enforced.
+   */
   readonly allowFailedClients: boolean
 }
 
-/** Replaces DIGEST-MD5 in FIPS mode. */
+/** A mechanism that refuses every client, which replaces DIGEST-MD5 in FIPS mode. */
 export const REFUSING: SaslSide = {
   answer: () => ({ outcome: 'failed', reason: 'fips-mode=true refuses DIGEST-MD5' }),
 }
 
 export class ClientSasl {
   readonly allowFailedClients: boolean
-  /** A token costs as much time as a hundred reads. */
+  /** True if checking a token takes about as long as a hundred reads. */
   readonly isCostly: boolean
   readonly #options: ClientSaslOptions
 
@@ -65,7 +68,7 @@ export class ClientSasl {
     return this.#options.passwordOf(user) !== undefined
   }
 
-  /** Undefined: the user is not confined. */
+  /** Returns the subtrees that the user is confined to, or undefined if the user isn't confined. */
   subtreesOf(user: string): Subtrees | undefined {
     return this.#options.subtreesOf?.(user)
   }

@@ -18,7 +18,7 @@ export type AuthOutcome =
 /** One authentication scheme (client.md "Authentication and ACLs" and "Permission check"). */
 export interface Scheme {
   readonly name: string
-  /** Whether its ids prove an identity: `auth` in an ACL stands for these ids. */
+  /** Whether the scheme's ids prove an identity. In an ACL, `auth` stands for such ids. */
   readonly isAuthenticated: boolean
   isValid(id: string): boolean
   /** Whether the id of a connection satisfies the id of an ACL entry. */
@@ -30,7 +30,7 @@ export interface Scheme {
 
 /** What is known about the other end of a connection. */
 interface Peer {
-  /** Numeric, as Java writes it. */
+  /** The numeric address, as Java writes it. */
   readonly address: string
   /** Subject of its certificate, as Java writes it. */
   readonly subject?: string | undefined
@@ -40,12 +40,15 @@ interface SchemeOptions {
   readonly hash: Hash
   readonly digestEnabled: boolean
   readonly digestAlgorithm: DigestAlgorithm
-  /** `super:<base64>`; undefined: there is no super user by digest. */
+  /** The super user's digest as `super:<base64>`, or undefined if there is no such user. */
   readonly superDigest: string | undefined
-  /** Undefined: the scheme is off; empty: any name is accepted. */
+  /**
+   * The accepted ensemble names. An empty list accepts any name, and undefined turns the scheme
+   * off.
+   */
   readonly ensembleNames: readonly string[] | undefined
   readonly skipAcl: boolean
-  /** Undefined: clients cannot use SASL. */
+  /** Undefined if clients can't use SASL. */
   readonly sasl: ClientSasl | undefined
 }
 
@@ -74,7 +77,7 @@ export class Schemes {
     return this.#byName.get(name)
   }
 
-  /** '' for ids of a scheme without provider, such as super. */
+  /** Returns the user name in an id, or '' if its scheme has no provider, such as `super`. */
   userName(id: Id): string {
     return this.#byName.get(id.scheme)?.userName(id.id) ?? ''
   }
@@ -123,7 +126,7 @@ export function saslScheme(wildcard: string | undefined): Scheme {
   return {
     name: 'sasl',
     isAuthenticated: true,
-    // As Kerberos writes principals: name[/host]@REALM, or any text without an @.
+    // Accept Kerberos principals of the form name[/host]@REALM, and any text without an @.
     isValid: id => !id.includes('@') || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id),
     matches: (id, aclId) => id === SASL_SUPER || id === aclId || aclId === wildcard,
     userName: id => id,
@@ -131,7 +134,10 @@ export function saslScheme(wildcard: string | undefined): Scheme {
   }
 }
 
-/** Never adds an id: it only ensures that a client has reached the ensemble that it wants. */
+/**
+ * The scheme `ensemble` never adds an id. It only ensures that a client has reached the ensemble
+ * that it wants.
+ */
 function ensembleScheme(names: readonly string[]): Scheme {
   return {
     name: 'ensemble',

@@ -1,22 +1,28 @@
-/** What a user may do that is confined to some subtrees. ACLs apply in addition. */
+/** Decides what a user who is confined to some subtrees may do. ACLs apply in addition. */
 import { CONFIG_PATH, isWithin } from '../../lib/wire/paths.ts'
 
-/** The paths of their tops. */
+/** The root paths of the subtrees that a user is confined to. */
 export type Subtrees = readonly string[]
 
-/** Undefined: the user is not confined. */
+/** Returns the subtrees of a user, or undefined if the user isn't confined. */
 export type SubtreesOf = (user: string) => Subtrees | undefined
 
 export function mayChange(subtrees: Subtrees, path: string): boolean {
   return subtrees.some(top => isWithin(path, top))
 }
 
-/** Also for watches. Curator follows the configuration. */
+/**
+ * Whether the user may read or watch a path. The configuration znode is allowed too, because
+ * Curator follows it.
+ */
 export function mayRead(subtrees: Subtrees, path: string): boolean {
   return mayChange(subtrees, path) || path === CONFIG_PATH
 }
 
-/** For `exists`. Libraries ask for each parent of a path that they create. */
+/**
+ * Whether the user may call `exists` on a path. Ancestors are allowed too, because libraries check
+ * each parent of a path that they create.
+ */
 export function mayStat(subtrees: Subtrees, path: string): boolean {
   return mayRead(subtrees, path) || subtrees.some(top => isWithin(top, path))
 }

@@ -17,11 +17,17 @@ interface Start {
 /** What a member has said about earlier leases (`LeaseMemory`), on the leader's clock. */
 interface Statement {
   readonly unlistedEndMs: number
-  /** Undefined if the member has restarted, or if its last leader told it nothing. */
+  /**
+   * What the member's last leader told it about leases. Undefined if the member has restarted, or
+   * if its last leader told it nothing.
+   */
   readonly informed: { readonly epoch: number; readonly endMs: number } | undefined
 }
 
-/** Leases end when all `holders` have joined or at `holdersEndMs`, but not before `othersEndMs`. */
+/**
+ * The leases that may still be running. They end when all `holders` have joined, or at
+ * `holdersEndMs`, but never before `othersEndMs`.
+ */
 interface Outstanding {
   readonly holders: readonly PeerId[]
   readonly holdersEndMs: number
@@ -56,12 +62,17 @@ export class EarlierLeases {
     return this.#endMs
   }
 
-  /** The leader has inherited no session that an earlier lease could serve. */
+  /**
+   * Stops waiting, because the leader has inherited no session that an earlier lease could serve.
+   */
   dismiss(): void {
     this.#endMs = NEVER
   }
 
-  /** `notes`: those of the member's introduction. Only its first one in this epoch counts. */
+  /**
+   * Records that a member has joined, with the notes of its introduction. Only its first
+   * introduction in this epoch counts.
+   */
   joined(member: PeerId, notes: PingNotes, nowMs: number): void {
     if (nowMs >= this.#endMs || this.#joinedAtMs.has(member)) return
     const endOf = (ms = 0): number => (ms === 0 ? NEVER : nowMs + ms)
@@ -88,7 +99,8 @@ export class EarlierLeases {
     const { epoch, isQuorum, leaseMs, nowMs } = this.#start
     const all = [...this.#statements.values()]
     const known = all.flatMap(({ informed }) => informed ?? [])
-    // Every earlier quorum then includes an informed voter, so the guesses of others add nothing.
+    // If every earlier quorum includes an informed voter, the guesses of the other members add
+    // nothing.
     const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
     const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
     const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))

@@ -18,8 +18,8 @@ export function firstSessionId(nowMs: number, serverId: PeerId): SessionId {
 }
 
 /**
- * The password of a session: the first 16 bytes of Java's `Random(id ^ secret)`, so that every
- * member can check the password that another one gave out.
+ * Computes the password of a session. It is the first 16 bytes of Java's `Random(id ^ secret)`, so
+ * that every member can check the password that another one gave out.
  */
 export function sessionPassword(id: SessionId): Uint8Array {
   const password = new Uint8Array(PASSWORD_BYTES)
@@ -32,7 +32,10 @@ export function sessionPassword(id: SessionId): Uint8Array {
   return password
 }
 
-/** Takes the same time for right and wrong passwords, as far as JavaScript allows. */
+/**
+ * Checks a password. It takes the same time for right and wrong passwords, as far as JavaScript
+ * allows.
+ */
 export function isPasswordOf(id: SessionId, password: Uint8Array): boolean {
   const right = sessionPassword(id)
   if (password.length !== right.length) return false

@@ -47,13 +47,17 @@ export class LeaderLeases {
       this.earlier.joined(id, notes, nowMs)
     }
     const lostMs = notes['lost-lease']
-    // The master's previous report still included the observers that it has lost.
+    // The master's previous report still covered the sessions of the observers that it has now
+    // lost.
     if (lostMs !== undefined) {
       this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
     }
   }
 
-  /** The learner has joined or has answered a ping. `observers`: all that it serves. */
+  /**
+   * Records that a learner has joined or answered a ping. `observers` lists all observers that it
+   * serves.
+   */
   onPresent(learner: LearnerLease, observers: readonly PeerId[], nowMs: number): void {
     if (learner.member !== undefined) this.lost.present(learner.member, learner.followedAtMs, nowMs)
     learner.observers.clear()
@@ -63,7 +67,10 @@ export class LeaderLeases {
     }
   }
 
-  /** `isLost`: the learner has not handed its lease back. */
+  /**
+   * Records that a learner's link has ended. `isLost` says that the learner didn't hand its lease
+   * back.
+   */
   onGone(link: number, learner: LearnerLease, isLost: boolean, nowMs: number): void {
     if (isLost) {
       this.#keepSessions(link, learner, this.lost.add(this.holders(learner), learner.endMs, nowMs))
@@ -73,13 +80,19 @@ export class LeaderLeases {
     }
   }
 
-  /** The learner and its observers. Undefined if it may have observers that it doesn't name. */
+  /**
+   * Returns the ids of the learner and its observers, or undefined if it may have observers that it
+   * doesn't report.
+   */
   holders({ member, observers, sendsNotices }: LearnerLease): readonly PeerId[] | undefined {
     if (member === undefined) return []
     return sendsNotices || !this.#options.hasObserverMasters ? [member, ...observers] : undefined
   }
 
-  /** The holders of `lease` may serve the sessions of this link, and cannot report them. */
+  /**
+   * Keeps the sessions of this link alive during `lease`, because its holders may still serve them
+   * and can't report that.
+   */
   #keepSessions(link: number, { reportedToMs }: LearnerLease, lease: LostLease): void {
     for (const session of this.#options.sessions()) {
       const { heardAtMs, links, lostLeases, timeoutMs } = session

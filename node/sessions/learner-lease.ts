@@ -19,14 +19,16 @@ export class LearnerLease {
   #followedAtMs = NEVER
   #observedAtMs = NEVER
   #reportedToMs = NEVER
-  /** The latest end that was granted. */
+  /** The latest lease end that has been granted to the learner. */
   #grantedToMs = NEVER
   #heardAtMs = NEVER
-  /** The learner's clock is at least this far ahead. Undefined: the learner takes no lease. */
+  /**
+   * The learner's clock is at least this far ahead. It is undefined if the learner takes no lease.
+   */
   #offsetMs: number | undefined
   readonly #leaseMs: number
 
-  /** `leaseMs`: how long the learner may serve the owners of ephemeral znodes without a ping. */
+  /** `leaseMs` is how long the learner may serve the owners of ephemeral znodes without a ping. */
   constructor(leaseMs: number, introduction: PingNotes, nowMs: number) {
     const { clock } = introduction
     this.introduction = introduction
@@ -34,27 +36,33 @@ export class LearnerLease {
     this.#offsetMs = clock === undefined ? undefined : clock - nowMs
   }
 
-  /** Apache's members take none. */
+  /** Whether the learner takes leases, which Apache's members don't. */
   get takesLease(): boolean {
     return this.#offsetMs !== undefined
   }
 
-  /** Whether it hands its lease back and names its observers. Version 0.2 does neither. */
+  /** Whether the learner hands its lease back and names its observers. Version 0.2 does neither. */
   get sendsNotices(): boolean {
     return this.introduction.notices !== undefined
   }
 
-  /** Undefined before UPTODATE, while the learner serves no client. */
+  /** The learner's id. It is undefined before UPTODATE, while the learner serves no clients. */
   get member(): PeerId | undefined {
     return this.#member
   }
 
-  /** A synchronised learner had promised no later epoch at this time. */
+  /**
+   * The latest time at which the learner is known to have followed this epoch, without having
+   * promised a later one.
+   */
   get followedAtMs(): number {
     return this.#followedAtMs
   }
 
-  /** Each observer in the learner's last report has answered a packet that is no older. */
+  /**
+   * Every observer in the learner's last report has answered a packet that was sent at this time or
+   * later.
+   */
   get observedAtMs(): number {
     return this.#observedAtMs
   }
@@ -64,7 +72,7 @@ export class LearnerLease {
     return this.#reportedToMs
   }
 
-  /** No lease on this link lasts longer. */
+  /** The time by which every lease on this link has ended. */
   get endMs(): number {
     const endMs = this.#heardAtMs + this.#leaseMs
     invariant(this.#grantedToMs <= endMs, 'a grantor waits for every lease that it has granted')
@@ -81,17 +89,22 @@ export class LearnerLease {
     this.#heardAtMs = nowMs
   }
 
-  /** Learners answer only the pings that follow UPTODATE. */
+  /** Records that a ping was sent. Learners answer only the pings that follow UPTODATE. */
   pingSent(nowMs: number): void {
     if (this.#member !== undefined) this.#pings.push(nowMs)
   }
 
-  /** Any packet counts, because pings reach a follower late while proposals queue before them. */
+  /**
+   * Records a packet from the learner. Any packet counts, because pings reach a follower late when
+   * proposals are queued before them.
+   */
   heard(nowMs: number): void {
     if (this.#member !== undefined) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs)
   }
 
-  /** `lagMs`: how old the reports of the learner's observers were. */
+  /**
+   * Records the answer to a ping. `lagMs` is the age of the reports from the learner's observers.
+   */
   pingAnswered(clockMs: number | undefined, lagMs: number, nowMs: number): void {
     const sentAtMs = this.#pings.shift()
     if (sentAtMs === undefined) return
@@ -103,8 +116,8 @@ export class LearnerLease {
   }
 
   /**
-   * The end of the learner's lease on the learner's clock, so that a delayed packet gains no time.
-   * It is no later than `ownEndMs`, the end of the grantor's lease.
+   * Grants a lease, and returns its end on the learner's clock, so that a delayed packet can't
+   * extend it. It never outlasts `ownEndMs`, the end of the grantor's own lease.
    */
   grant(ownEndMs: number): number | undefined {
     if (this.#offsetMs === undefined) return undefined

@@ -13,9 +13,14 @@ interface Led {
  * draws the conclusions (`EarlierLeases`). Nothing of it is stored on disk.
  */
 export class LeaseMemory {
-  /** The end of leases that the next leader cannot find by the server lines. */
+  /**
+   * When the leases end whose holders have no server line, so that the next leader can't know them.
+   */
   #othersEndMs: number
-  /** The same, by what this member has seen itself. Its leader may not know of those yet. */
+  /**
+   * When such leases end, according to what this member has seen itself. Its leader may not know of
+   * them yet.
+   */
   #unlistedEndMs = NEVER
   /** The last leader, if it has described its leases. */
   #informed: { readonly epoch: number; readonly leaseMs: number } | undefined = undefined
@@ -30,23 +35,29 @@ export class LeaseMemory {
     return this.#unlistedEndMs
   }
 
-  /** A member without a server line may hold a lease until this time. */
+  /** Records that a member without a server line may hold a lease until this time. */
   unlistedUntil(endMs: number): void {
     this.#unlistedEndMs = Math.max(this.#unlistedEndMs, endMs)
   }
 
-  /** An established leader also speaks for its predecessors, so this replaces what they said. */
+  /**
+   * Stores what the leader has said about leases. An established leader also speaks for its
+   * predecessors, so this replaces what they said.
+   */
   inform(epoch: number, leaseMs: number, othersEndMs: number): void {
     this.#informed = { epoch, leaseMs }
     this.#othersEndMs = othersEndMs
   }
 
-  /** This member joins a leader. `leaseMs`: its longest lease, if it states that. */
+  /**
+   * Records that this member joins a leader. `leaseMs` is that leader's longest lease, if it
+   * reports one.
+   */
   follow(leaseMs: number | undefined): void {
     if (leaseMs !== this.#informed?.leaseMs) this.#informed = undefined
   }
 
-  /** This member's leadership has ended. */
+  /** Records the outstanding leases when this member's leadership ends. */
   led(led: Led): void {
     this.#led = led
   }

@@ -13,8 +13,8 @@ export function readTimeoutMs(timeoutMs: number): number {
 }
 
 /**
- * A session expires at least this long after its timeout. That covers the way of the last frame to
- * the client, and the 100 ms that the Java client takes to report a lost connection.
+ * A session expires at least this long after its timeout. That covers the time that the last frame
+ * takes to reach the client, and the 100 ms that the Java client takes to report a lost connection.
  */
 export function expiryMarginMs(tickMs: number): number {
   return tickMs / 4
@@ -41,7 +41,10 @@ export function moveTimeMs(timeoutMs: number, tickMs: number): number {
   return readTimeoutMs(timeoutMs) + tickMs
 }
 
-/** Pings pass a lease on every half tick, through an observer master in three steps. */
+/**
+ * How long the renewal of a lease can take. Pings pass it on every half tick, and it takes three
+ * steps to reach an observer through an observer master.
+ */
 export const RENEWAL_TICKS = 1.5
 
 /**
@@ -52,10 +55,13 @@ export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
 }
 
-/** The syncLimit of Apache's sample configuration (decision 15). */
+/** The longest lease, which is the syncLimit of Apache's sample configuration (decision 15). */
 const LEASE_MAX_TICKS = 5
 
-/** The first part of `serviceMs`, in which a member also serves the owners of ephemeral znodes. */
+/**
+ * The length of a lease. It is the first part of `serviceMs`, and the only part in which a member
+ * serves the owners of ephemeral znodes.
+ */
 export function leaseMs(syncLimitTicks: number, tickMs: number): number {
   return serviceMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)
 }
@@ -68,7 +74,10 @@ export function renewalWaitMs(timeoutMs: number): number {
   return timeoutMs / 2
 }
 
-/** Notes hold whole numbers without a sign. A longer duration is the safe one. */
+/**
+ * Rounds a duration for a ping note, which holds only unsigned whole numbers. It rounds up, because
+ * assuming a longer lease is safe.
+ */
 export function wholeMs(durationMs: number): number {
   return Math.max(0, Math.ceil(durationMs))
 }

@@ -2,8 +2,8 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { NEVER } from './lease-times.ts'
 
 /**
- * A learner of version 0.2 expects a lease for the whole of syncLimit. With a shorter one it takes
- * its leader for outdated, and never tells a client that its session has expired. So a leader
+ * A learner of version 0.2 expects a lease for the whole of syncLimit. With a shorter one it
+ * considers its leader outdated, and never tells a client that its session has expired. So a leader
  * grants it a long lease, but only once no member can tell the next leader that all were short.
  */
 export class LongLeases {
@@ -12,7 +12,7 @@ export class LongLeases {
   #shortAtMs = NEVER
   #endMs = NEVER
 
-  /** A learner may hold a long lease until this time. */
+  /** Records that a learner may hold a long lease until this time. */
   neededUntil(endMs: number): void {
     this.#endMs = Math.max(this.#endMs, endMs)
   }
@@ -29,7 +29,10 @@ export class LongLeases {
     if (sentAtMs > this.#shortAtMs) this.#unaware.delete(member)
   }
 
-  /** `confirmedAtMs`: when the last packet left that a quorum has answered. */
+  /**
+   * Whether a long lease may be granted. `confirmedAtMs` is the send time of the last packet that a
+   * quorum has answered.
+   */
   mayGrant(confirmedAtMs: number): boolean {
     return this.#unaware.size === 0 && confirmedAtMs > this.#shortAtMs
   }

@@ -5,7 +5,7 @@ export interface LostLease {
   readonly lostAtMs: number
   /** The members that have not come back yet. Undefined if the leader doesn't know them all. */
   readonly holders: Set<PeerId> | undefined
-  /** Moves forward to the moment when the last holder is back. */
+  /** When the lease ends. It becomes earlier if the last holder returns before then. */
   endMs: number
 }
 
@@ -20,9 +20,9 @@ export class LostLeases {
   }
 
   /**
-   * The member has answered a packet that was sent at `sinceMs`, on a link that still exists. A
-   * member gives up its lease before it opens another link. An answer to an older packet proves
-   * nothing, because it may belong to a link that the member used before the lost one.
+   * Records that the member has answered a packet that was sent at `sinceMs`, on a link that still
+   * exists. A member gives up its lease before it opens another link. An answer to an older packet
+   * proves nothing, because it may belong to a link that the member used before the lost one.
    */
   present(member: PeerId, sinceMs: number, nowMs: number): void {
     for (const lease of this.#leases) {

@@ -11,7 +11,7 @@ export class ObserverLeases {
   readonly #lost: PeerId[] = []
   #lostEndMs = NEVER
 
-  /** Returns whether the observer is new, or had been reported as lost. */
+  /** Adds an observer. Returns true if it is new, or had been reported as lost. */
   add(observer: LearnerLease, id: PeerId): boolean {
     if (this.#present.has(observer)) return false
     this.#present.set(observer, id)
@@ -19,7 +19,7 @@ export class ObserverLeases {
     return true
   }
 
-  /** The observer has handed its lease back. */
+  /** Removes an observer that has handed its lease back. */
   remove(observer: LearnerLease): void {
     this.#present.delete(observer)
   }
@@ -39,7 +39,8 @@ export class ObserverLeases {
   takeReport(nowMs: number): PingNotes {
     let lagMs = 0
     for (const observer of this.#present.keys()) {
-      // The link of a silent observer stays open for syncLimit, which may be far longer.
+      // Treat an observer as lost when its lease ends. Its link stays open for syncLimit, which may
+      // be far longer.
       if (observer.sendsNotices && observer.endMs <= nowMs) this.lose(observer)
       else lagMs = Math.max(lagMs, nowMs - observer.followedAtMs)
     }

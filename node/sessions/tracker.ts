@@ -12,37 +12,44 @@ const NO_LEASES: readonly LostLease[] = []
 export class Session {
   readonly id: SessionId
   timeoutMs: number
-  /** Its closeSession is in flight: no other request of it is accepted. */
+  /** True while its closeSession is in flight. No other request of the session is accepted then. */
   isClosing = false
-  /** No tracker has the session any more. */
+  /** True once no tracker holds the session any more. */
   isGone = false
   /**
-   * The link through which its requests come (LOCAL_OWNER: a client of this member); 0: unknown.
+   * The link through which the session's requests arrive. It is LOCAL_OWNER for a client of this
+   * member, and 0 if unknown.
    */
   owner: number = UNKNOWN_OWNER
-  /** Only this member knows the session (client.md "Local sessions"). */
+  /** True if only this member knows the session (client.md "Local sessions"). */
   isLocal = false
   /**
-   * The client has asked to close this local session. That waits for its turn, and no write may
-   * follow.
+   * True once the client has asked to close this local session. The request waits for its turn, and
+   * no write may follow it.
    */
   isCloseAsked = false
   /** Writes of a local session that this member has forwarded and that are not committed yet. */
   writesForwarded = 0
-  /** A learner has heard from the session since its last report to the leader. */
+  /** On a learner, true if it has heard from the session since its last report to the leader. */
   isTouched = false
-  /** The bucket of the session: a monotonic time in milliseconds, a multiple of the tick. */
+  /**
+   * The session's expiry bucket, which is a monotonic time in milliseconds and a multiple of the
+   * tick.
+   */
   expiresAtMs = 0
-  /** Monotonic: when its timeout last restarted here. */
+  /** When the session's timeout last restarted on this member, by the monotonic clock. */
   heardAtMs = 0
   /**
-   * Leader: the links of all learners that may serve its client. `owner` is not enough, because a
-   * delayed packet may name a member that the client has left.
+   * On the leader, the links of all learners that may serve its client. `owner` is not enough,
+   * because a delayed packet may name a member that the client has left.
    */
   links: readonly number[] = NO_LINKS
-  /** Leader: the leases under which a lost learner may still serve it. */
+  /** On the leader, the leases under which a lost learner may still serve the session. */
   lostLeases: readonly LostLease[] = NO_LEASES
-  /** Leader: it is older than the epoch, so a member may serve it under an earlier lease. */
+  /**
+   * On the leader, true if the session is older than the epoch, so that a member may serve it under
+   * an earlier lease.
+   */
   isInherited = false
 
   constructor(id: SessionId, timeoutMs: number) {
@@ -50,7 +57,7 @@ export class Session {
     this.timeoutMs = timeoutMs
   }
 
-  /** Leader: the learner on this link has heard from the client. */
+  /** Records on the leader that the learner on this link has heard from the client. */
   heardOn(link: number): void {
     if (!this.links.includes(link)) this.links = [...this.links, link]
   }
@@ -62,7 +69,7 @@ export class Session {
  */
 export const ENDING_TIMEOUT_MS = 0
 
-/** Owners of sessions on a leader: other values are the links of learners. */
+/** The special values of `Session.owner`. All other values are the links of learners. */
 export const UNKNOWN_OWNER = 0
 export const LOCAL_OWNER = -1
 
@@ -80,7 +87,7 @@ export class SessionTracker {
   readonly #tickMs: number
   readonly #sessions = new Map<SessionId, Session>()
   readonly #buckets = new Map<number, Set<Session>>()
-  /** Earlier buckets are due. */
+  /** The time of the next bucket. All earlier buckets are due. */
   #nextBucketMs: number
 
   constructor(tickMs: number, nowMs: number) {
@@ -101,7 +108,7 @@ export class SessionTracker {
     return this.#sessions.values()
   }
 
-  /** Tracks a session from now on; a known one is touched with the new time-out. */
+  /** Starts tracking a session. If it is already known, it is touched with the new timeout. */
   add(id: SessionId, timeoutMs: number, nowMs: number): Session {
     let session = this.#sessions.get(id)
     if (session === undefined) {
@@ -124,7 +131,10 @@ export class SessionTracker {
     this.touch(session, nowMs)
   }
 
-  /** The client was heard from. Cheap if the session stays in its bucket. */
+  /**
+   * Restarts the timeout, because the client was heard from. This is cheap if the session stays in
+   * its bucket.
+   */
   touch(session: Session, nowMs: number): void {
     session.heardAtMs = nowMs
     const bucketMs = Math.max(this.#nextBucketMs, this.#roundUp(nowMs + session.timeoutMs))
@@ -145,8 +155,8 @@ export class SessionTracker {
   }
 
   /**
-   * Sessions that have expired. Each is marked as closing and returned once. One that `mayExpire`
-   * refuses stays due.
+   * Returns the sessions that have expired, and marks them as closing so that each is returned only
+   * once. A session that `mayExpire` refuses stays due.
    */
   expire(nowMs: number, mayExpire: (session: Session) => boolean = () => true): Session[] {
     this.#nextBucketMs = Math.max(this.#nextBucketMs, this.#roundUp(nowMs))
@@ -169,7 +179,7 @@ export class SessionTracker {
     return Math.max(1, this.#nextBucketMs - nowMs)
   }
 
-  /** In order of time, for `dump`. */
+  /** The expiry buckets in order of time, for `dump`. */
   buckets(): Bucket[] {
     return [...this.#buckets.entries()]
       .map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions: [...sessions] }))

@@ -15,7 +15,10 @@ import {
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 import { scanLogs } from './txn-log.ts'
 
-/** The database exactly as it was at `at`; undefined when the files do not lead there. */
+/**
+ * Loads the database exactly as it was at `at`. Returns undefined if the files can't produce that
+ * state.
+ */
 export async function databaseAt(
   options: RecoveryOptions,
   at: Zxid,
@@ -61,7 +64,10 @@ export async function installDatabase(
   await removeLogs(options)
 }
 
-/** Leaves the files of an empty member. Logs go first: without a snapshot they prevent a start. */
+/**
+ * Removes all data, which leaves the files of an empty member. Logs go first, because logs without
+ * a snapshot would prevent a start.
+ */
 export async function discardAll(options: RecoveryOptions): Promise<void> {
   await removeLogs(options)
   await removeSnapshots(options, undefined)

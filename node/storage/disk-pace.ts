@@ -1,16 +1,18 @@
-/** Writes in a row without an outlier before the event loop waits for one. */
+/**
+ * How many writes in a row must pass without an outlier before the event loop may block on a write.
+ */
 const LEAST_RUN = 32
 /**
- * Single writes in a row before the event loop waits for one: otherwise others would arrive
- * meanwhile.
+ * How many writes of a single entry must occur in a row before the event loop may block on one.
+ * Otherwise other requests would probably arrive meanwhile.
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
 /** An outlier is a write that takes this many times as long as a quick one. */
 const OUTLIER_FACTOR = 10
 /**
- * Up to this many times the duration of a quick write, asking several disks for the quickest still
- * gains nothing.
+ * While writes take at most this multiple of a quick write, sending them to more disks and using
+ * the first answer gains nothing.
  */
 const EVEN_FACTOR = 4
 /** Weight of the newest write in the average. */
@@ -31,15 +33,18 @@ export class DiskPace {
   /** Writes of a single entry since the last write of several. */
   #loneRun = 0
 
-  /** A disk is quick below this average; 0: the event loop never waits. */
+  /**
+   * `quickMs` is the average write time below which a disk counts as quick. With 0, the event loop
+   * never waits for a write.
+   */
   constructor(quickMs: number) {
     this.#quickMs = quickMs
     this.#averageMs = quickMs
   }
 
   /**
-   * Whether the disk is so quick that a commit hardly comes earlier when more members than
-   * necessary log it.
+   * Whether the disk is so quick that logging on more members than necessary would hardly speed up
+   * a commit.
    */
   get isQuick(): boolean {
     return this.#averageMs < this.#quickMs * EVEN_FACTOR
@@ -51,7 +56,9 @@ export class DiskPace {
     return this.#averageMs < this.#quickMs
   }
 
-  /** A write has ended for which the event loop did not wait, so its duration did no harm. */
+  /**
+   * Records a write that ran on another thread, so that its duration didn't block the event loop.
+   */
   written(durationMs: number, entries: number): void {
     this.#loneRun = entries === 1 ? this.#loneRun + 1 : 0
     const outlierMs = this.#quickMs * OUTLIER_FACTOR
@@ -59,7 +66,7 @@ export class DiskPace {
     this.#run = durationMs < outlierMs ? this.#run + 1 : 0
   }
 
-  /** A single write has ended for which the event loop waited. */
+  /** Records a write that the event loop waited for. */
   waited(durationMs: number): void {
     this.written(durationMs, 1)
     if (this.#run === 0) this.#needed = Math.min(this.#needed * 2, LONGEST_RUN)

@@ -38,7 +38,7 @@ export class DiskRecords {
   #committed: Zxid | undefined
   #lineage: Lineage = { terms: [], recovery: undefined }
   #isIncomplete = false
-  /** The value of `committed` in the file. */
+  /** The value of `committed` that was last written to the file. */
   #noted: Zxid | undefined
   #isNoteDurable = true
   /** The epoch of the newest note that this process has synced. */
@@ -53,7 +53,10 @@ export class DiskRecords {
     this.#log = log
   }
 
-  /** Rejects with StorageError when the identity cannot be read: it is never guessed. */
+  /**
+   * Loads the records. Rejects with StorageError if the ensemble id is unreadable, because it must
+   * never be guessed.
+   */
   static async load(disk: Disk, dir: string, log: Log): Promise<DiskRecords> {
     const records = new DiskRecords(disk, dir, log)
     const id = await readText(disk, `${dir}/${RECORD_FILES.ensemble}`, FILE_MAX_BYTES)
@@ -90,14 +93,18 @@ export class DiskRecords {
     return this.#isIncomplete
   }
 
-  /** Durable when it resolves. */
+  /**
+   * Records the ensemble that the data belongs to. The record is durable when the promise resolves.
+   */
   async belongTo(ensembleId: bigint): Promise<void> {
     if (this.#ensembleId === ensembleId) return
     await writeAtomically(this.#disk, this.#dir, RECORD_FILES.ensemble, bytesOf(hex(ensembleId)))
     this.#ensembleId = ensembleId
   }
 
-  /** Durable when it resolves. Writes nothing if only the end of the newest term has changed. */
+  /**
+   * Records the lineage durably. Nothing is written if only the end of the newest term has changed.
+   */
   descendFrom(lineage: Lineage): Promise<void> {
     return this.#inTurn(async () => {
       const text = printLineage(lineage)
@@ -108,8 +115,8 @@ export class DiskRecords {
   }
 
   /**
-   * Everything up to `committed` is in the log and durable, so nothing is missing any more. Only the
-   * first note of an epoch is synced, and no write waits for it.
+   * Records that everything up to `committed` is durable in the log, which also means that nothing
+   * is missing any more. Only the first note of an epoch is synced, and no write waits for it.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     if (this.#committed === committed && !this.#isIncomplete) return
@@ -120,29 +127,35 @@ export class DiskRecords {
     Promise.all(writes).catch(this.#logFailure)
   }
 
-  /** The record may lag behind, so the member can continue without a new one. */
+  /** A failure is only logged. The record is allowed to lag behind, so the member can continue. */
   readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return
     this.#hasWarned = true
     this.#log.warn('the last commit cannot be recorded', { error: String(error) })
   }
 
-  /** The log is about to end with `last`. When this resolves, the note is not above it. */
+  /**
+   * Call this before the log is truncated to `last`. When it resolves, `lastCommitted` is no higher
+   * than that.
+   */
   async cutTo(last: Zxid): Promise<void> {
     if (this.#committed === undefined || this.#committed <= last) return
     this.#committed = last
     await this.#note(true)
   }
 
-  /** The newest note survives a power loss when this resolves, if the disk takes it. */
+  /**
+   * Syncs `lastCommitted`, so that its newest value survives a power loss. A failure is only
+   * logged.
+   */
   sync(): Promise<void> {
     return this.#note(true).catch(this.#logFailure)
   }
 
   /**
-   * The log ends with `last`. If that is before the last known commit, the log has lost the rest.
-   * If it is in an epoch that no record knows, Apache has used the directory since. Then the
-   * identity is no longer final.
+   * Checks the records against a log that ends with `last`. If that is before the last known
+   * commit, the log has lost the rest. If it is in an epoch that no record knows, Apache has used
+   * the directory since. Then the identity is no longer final.
    */
   async compareWith(last: Zxid): Promise<void> {
     const recorded = [this.#committed, this.#lineage.terms.at(-1)?.last]
@@ -152,7 +165,10 @@ export class DiskRecords {
     await this.lose(`the log ends with ${hex(last)}, ${hex(this.#committed)} was committed`)
   }
 
-  /** Records the loss: every restart knows of it until `complete`. */
+  /**
+   * Records that the log has lost transactions. The record survives restarts until `complete` is
+   * called.
+   */
   async lose(what: string): Promise<void> {
     if (this.#isIncomplete) return
     this.#log.warn('the disk has lost transactions: a leader must send them again', {
@@ -162,13 +178,16 @@ export class DiskRecords {
     this.#isIncomplete = true
   }
 
-  /** A person has decided that the history ends with `last`. */
+  /** Records an administrator's decision that the history ends with `last`. */
   async acceptLoss(last: Zxid): Promise<void> {
     await this.cutTo(last)
     await this.complete()
   }
 
-  /** A leader has sent what was lost, and it is durable. */
+  /**
+   * Clears the record of a loss, once a leader has sent the missing transactions and they are
+   * durable.
+   */
   async complete(): Promise<void> {
     if (!this.#isIncomplete) return
     this.#isIncomplete = false

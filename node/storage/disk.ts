@@ -7,18 +7,20 @@
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import type { VolumeSpace } from './space.ts'
 
-/** A stream of bytes; null at the end. A chunk belongs to the caller. */
+/** A stream of bytes, which returns null at its end. The caller may keep each chunk. */
 export interface ByteSource {
   next(): Promise<Uint8Array | null>
 }
 
-/** A destination for bytes. One call at a time: the promise is the back-pressure. */
+/**
+ * A destination for bytes. Wait for each call before making the next, which provides back-pressure.
+ */
 export interface ByteSink {
   /** The bytes may be reused once the promise has resolved. */
   write(bytes: Uint8Array): Promise<void>
   /** Everything is durable when this resolves, except the directory entry (see `syncDir`). */
   close(): Promise<void>
-  /** Gives up: the bytes written are useless and may be removed. Never rejects. */
+  /** Abandons the stream, whose bytes may then be removed. It never rejects. */
   abort(): Promise<void>
 }
 
@@ -30,7 +32,7 @@ export interface LogFile {
    * then.
    */
   write(bytes: Uint8Array, at: number, done: (error?: Error) => void): void
-  /** The same, but synchronous; throws the error that `done` would receive. */
+  /** Like `write`, but synchronous. It throws the error that `done` would receive. */
   writeNow(bytes: Uint8Array, at: number): void
   /** Extends the file to `size` bytes with zeros; never shrinks it. */
   extend(size: number, done: (error?: Error) => void): void
@@ -40,18 +42,19 @@ export interface LogFile {
 export interface Disk {
   /** Names of the files in a directory, in no order; none when the directory is missing. */
   list(dir: string): Promise<string[]>
-  /** Bytes of the file; undefined when it is missing. */
+  /** The size of a file in bytes, or undefined if it is missing. */
   size(file: string): Promise<number | undefined>
   /**
-   * Up to `length` bytes from `at`; fewer only at the end of the file. The result may lie in
+   * Reads `length` bytes from `at`, and fewer only at the end of the file. The result may lie in
    * `buffer`, if that is given and large enough: this saves allocations when much is read.
    */
   read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array>
   /** Creates or replaces the file; with sync its bytes are durable afterwards. */
   writeFile(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
-   * Overwrites the first bytes of the file and leaves the rest; creates a missing file. For small
-   * notes that change often. If the write was not synced, a power loss may leave the old bytes.
+   * Overwrites the first bytes of the file and leaves the rest; creates a missing file. It is meant
+   * for small records that change often. If the write was not synced, a power loss may leave the
+   * old bytes.
    */
   overwrite(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
@@ -62,7 +65,7 @@ export interface Disk {
   duplicate(file: string, to: string): Promise<void>
   /** Truncates the file and makes that durable. */
   truncate(file: string, size: number): Promise<void>
-  /** A missing file is no error. */
+  /** Removes a file. It isn't an error if the file is missing. */
   remove(file: string): Promise<void>
   rename(from: string, to: string): Promise<void>
   /**
@@ -83,7 +86,9 @@ export interface Disk {
   openForWrite(file: string): Promise<ByteSink>
 }
 
-/** gzip, which pure code cannot import. One gzip member around the whole stream. */
+/**
+ * The interface to gzip, which pure code can't import. The whole stream is a single gzip member.
+ */
 export interface Compression {
   gzip(into: ByteSink): ByteSink
   gunzip(from: ByteSource): ByteSource

@@ -8,13 +8,16 @@ import { StorageError } from './storage-error.ts'
 export const EPOCH_FILES = { accepted: 'acceptedEpoch', current: 'currentEpoch' } as const
 type EpochFile = (typeof EPOCH_FILES)[keyof typeof EPOCH_FILES]
 
-/** Longer content is no epoch. */
+/** The size limit of an epoch file. Longer content can't be an epoch. */
 const FILE_MAX_BYTES = 64
 
 export interface Epochs {
   readonly accepted: number
   readonly current: number
-  /** The file of `accepted` is lost, and stays missing until an epoch is accepted again. */
+  /**
+   * True if the file acceptedEpoch was lost. It stays missing until the member accepts an epoch
+   * again.
+   */
   readonly isPromiseLost: boolean
 }
 
@@ -51,11 +54,14 @@ export function writeEpoch(disk: Disk, dir: string, name: EpochFile, epoch: numb
   return writeAtomically(disk, dir, name, utf8Bytes(String(epoch)))
 }
 
-/** What the files contain; undefined for a missing one. */
+/** The contents of the epoch files. The value of a missing file is undefined. */
 interface FoundEpochs {
   readonly accepted: number | undefined
   readonly current: number | undefined
-  /** From a write of currentEpoch that a crash interrupted before its rename. */
+  /**
+   * The value in the temporary file of currentEpoch, if a crash interrupted that write before the
+   * rename.
+   */
   readonly interrupted: number | undefined
 }
 
@@ -101,8 +107,8 @@ export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
 }
 
 /**
- * A value below 0 comes from a member that had no database. A value far above `reached` is no epoch
- * of this ensemble. Both count as missing.
+ * Returns the epoch if it is plausible, and otherwise treats it as missing. A negative value comes
+ * from a member that had no database, and one far above `reached` can't belong to this ensemble.
  */
 function known(epoch: number | undefined, reached: number): number | undefined {
   if (epoch === undefined || epoch < 0 || !isPlausibleEpoch(epoch, reached)) return undefined
@@ -133,7 +139,7 @@ export async function loadEpochs(
   }
   if (current !== verdict.current) await writeEpoch(disk, dir, EPOCH_FILES.current, verdict.current)
   if (verdict.isPromiseLost) {
-    // The assumed value is not written: it is not binding (`answerEpoch`), and must not become so.
+    // Don't write the assumed value. It isn't binding (`answerEpoch`), and must not become binding.
     const reason = accepted === undefined ? 'is missing' : 'cannot be right'
     log.warn(`acceptedEpoch ${reason}, though there are transactions of an ensemble`, {
       file: `${dir}/${EPOCH_FILES.accepted}`,

@@ -1,9 +1,9 @@
 /**
- * Finds that the log lacks the end of an epoch, or a whole one. The zxids do not show it: the first
- * transaction of the next epoch may follow any other. The digests do. If the tree was right at the
- * end of an epoch, is wrong at the first digest after it, and never becomes right again, then the
- * next epoch began with a different tree. One right digest clears the suspicion: either the earlier
- * digest was wrong, or nothing is missing in the end.
+ * Detects a log that lacks the end of an epoch, or a whole epoch. The zxids do not show it: the
+ * first transaction of the next epoch may follow any other. The digests do. If the tree was right
+ * at the end of an epoch, is wrong at the first digest after it, and never becomes right again,
+ * then the next epoch began with a different tree. One right digest clears the suspicion: either
+ * the earlier digest was wrong, or nothing is missing in the end.
  *
  * The tree of a fuzzy snapshot has no right digest until the log reaches the snapshot's end. If the
  * log skips that end, the tree is under the same suspicion.
@@ -26,20 +26,25 @@ interface Seam {
 
 export class EpochGaps {
   readonly #database: Database
-  /** The digest that the tree should have now, according to its leader; null: unknown. */
+  /**
+   * The digest that the tree should have now according to its leader, or null if that is unknown.
+   */
   #digest: bigint | null
-  /** The tree was right before this point, and no digest has been right since. */
+  /** The point before which the tree's digest matched, and after which it hasn't matched yet. */
   #seam: Seam | null = null
   #isWrong = false
 
-  /** The transaction with which a fuzzy snapshot ended; 0: unknown. */
+  /** The transaction with which a fuzzy snapshot ended, or 0 if that is unknown. */
   readonly #exactAt: Zxid
-  /** The tree must be exact from this transaction on; 0: unknown. */
+  /** The transaction from which the tree must be exact, or 0 if that is unknown. */
   readonly #servedZxid: Zxid
-  /** The snapshot came from a leader without a digest, and no digest has been right since. */
+  /** True if the snapshot came from a leader without a digest, and no digest has matched since. */
   #isUnproven: boolean
 
-  /** `emptyDigest`: digest of a tree without transactions. `servedZxid`: see `RecoveryOptions`. */
+  /**
+   * `emptyDigest` is the digest of a tree without transactions. `RecoveryOptions` explains
+   * `servedZxid`.
+   */
   constructor(
     database: Database,
     point: DigestPoint | null,
@@ -80,7 +85,10 @@ export class EpochGaps {
     this.#isUnproven = false
   }
 
-  /** Call this at the end of the log. Throws StorageError `gap`. */
+  /**
+   * Call this at the end of the log. Throws a StorageError of the kind `gap` if transactions are
+   * missing.
+   */
   end(): void {
     if (this.#seam === null || !this.#isWrong) return
     const { after, next, file } = this.#seam

@@ -4,7 +4,7 @@ import type { Disk, SnapshotMethod } from './disk.ts'
 
 export interface StorageFile {
   readonly name: string
-  /** dir/name. */
+  /** The full path, `dir/name`. */
   readonly path: string
   readonly zxid: Zxid
 }
@@ -15,11 +15,11 @@ export interface SnapshotFile extends StorageFile {
 
 /** The directories of a member's files. */
 export interface DataDirs {
-  /** Snapshots and epoch files: `<dataDir>/version-2`. */
+  /** The folder for snapshots and epoch files, `<dataDir>/version-2`. */
   readonly snapshots: string
-  /** Transaction logs: `<dataLogDir>/version-2`. */
+  /** The folder for transaction logs, `<dataLogDir>/version-2`. */
   readonly logs: string
-  /** Holds the marker `initialize`: `<dataLogDir>`. */
+  /** The folder that may hold the marker file `initialize`, which is `dataLogDir` itself. */
   readonly marker: string
 }
 
@@ -42,10 +42,16 @@ export function snapshotName(at: Zxid, method: SnapshotMethod): string {
   return `snapshot.${hexDigits(at)}${suffix}`
 }
 
-/** No zxid is negative. Apache accepts capitals in the digits only. */
+/**
+ * Matches the name of a log. A zxid is never negative, and Apache accepts upper case only in the
+ * digits.
+ */
 const LOG_NAME = /^log\.([0-7]?[0-9a-fA-F]{1,15})$/
 
-/** Zxid in the name of a snapshot; null for another file, -1 when it is not hexadecimal. */
+/**
+ * Returns the zxid in the name of a snapshot. Returns null for any other file, and -1 if the zxid
+ * isn't hexadecimal.
+ */
 export function zxidOfName(name: string): Zxid | null {
   const parts = name.split('.')
   if (parts[0] !== 'snapshot' || parts.length < 2) return null
@@ -84,7 +90,10 @@ export async function listSnapshots(disk: Disk, dir: string): Promise<SnapshotFi
   return files.sort((a, b) => oldestFirst(b, a))
 }
 
-/** The suffix of the name decides, whatever the configuration says now. */
+/**
+ * Returns how a snapshot is compressed. Its suffix decides, regardless of the current
+ * configuration.
+ */
 function methodOf(name: string): SnapshotMethod {
   if (name.endsWith('.gz')) return 'gz'
   if (name.endsWith('.snappy')) return 'snappy'

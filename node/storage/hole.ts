@@ -1,7 +1,7 @@
 /**
- * The file `hole`: the log had a hole, and this zxid is a transaction behind it. Unlike the torn end
- * of a log, that loss is certain, so the member helps to elect only a history that reaches so far.
- * The file counts while the disk is incomplete (`disk-records.ts`).
+ * The file `hole` records that the log had a hole, and holds the zxid of a transaction after it.
+ * Unlike the torn end of a log, that loss is certain, so the member helps to elect only a history
+ * that reaches that zxid. The file counts while the disk is incomplete (`disk-records.ts`).
  */
 import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -10,7 +10,7 @@ import { type Disk, readText, writeAtomically } from './disk.ts'
 const NAME = 'hole'
 const FILE_MAX_BYTES = 64
 
-/** Durable when it resolves. */
+/** Writes the file. It is durable when the promise resolves. */
 export async function recordHole(disk: Disk, dir: string, upTo: Zxid): Promise<void> {
   if (upTo <= ((await readHole(disk, dir)) ?? -1n)) return
   await writeAtomically(disk, dir, NAME, utf8Bytes(`${hex(upTo)}\n`))

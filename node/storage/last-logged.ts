@@ -1,7 +1,7 @@
 /**
- * The file `lastLogged`: how far the log of a standalone server reaches. It lies beside the
- * snapshots, so that it outlives the log files (`lost-log.ts`). `lastCommitted` cannot serve
- * here, because elections take that file as proof that the data comes from an ensemble.
+ * The file `lastLogged` records how far the log of a standalone server reaches. It lies beside the
+ * snapshots, so that it outlives the log files (`lost-log.ts`). `lastCommitted` cannot serve here,
+ * because elections take that file as proof that the data comes from an ensemble.
  */
 import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
@@ -15,7 +15,7 @@ const INTERVAL_MS = 1000
 
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'timers' | 'log'>
 
-/** 0 if the file is missing or torn. */
+/** Returns the recorded zxid, or 0 if the file is missing or torn. */
 export async function readLastLogged({ disk, dirs }: Options): Promise<Zxid> {
   const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
   return readNote(text ?? '') ?? NO_ZXID
@@ -41,7 +41,10 @@ export class LastLogged {
     return record
   }
 
-  /** The log is durable up to `last`. The file follows within a second, and no reply waits for it. */
+  /**
+   * Records that the log is durable up to `last`. The file is updated within a second, and no reply
+   * waits for that.
+   */
   advance(last: Zxid): void {
     this.#last = last
     if (this.#pause !== undefined || this.#isClosed) return

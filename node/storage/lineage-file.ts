@@ -4,7 +4,10 @@ import type { Lineage, Recovery, RecoveryScope, Term } from '../../lib/wire/disk
 import { epochOf, hex, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 
-/** The log tells where the newest term ends, so its counter is written as 0. */
+/**
+ * Formats the file. The counter of the newest term is written as 0, because the log shows where
+ * that term ends.
+ */
 export function printLineage({ terms, recovery }: Lineage): string {
   const lines = terms.map(({ last, timeMs, checksum, headerChecksum = '' }, at) => {
     const end = at === terms.length - 1 ? makeZxid(epochOf(last), 0) : last
@@ -21,7 +24,7 @@ export function printLineage({ terms, recovery }: Lineage): string {
   return [...lines, sealOf(lines)].join('\n')
 }
 
-/** Undefined if the text is damaged. Lines of another kind are skipped. */
+/** Parses the file, and skips unknown kinds of lines. Returns undefined if the text is damaged. */
 export function parseLineage(text: string): Lineage | undefined {
   const lines = text.trim().split(/\r?\n/)
   if (lines.pop() !== sealOf(lines)) return undefined

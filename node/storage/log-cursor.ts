@@ -1,9 +1,9 @@
 /**
- * The log on disk as a source for learners that are further behind than memory reaches (quorum.md
- * "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. A gap is
- * never passed on (ZOOKEEPER-2846, 2418). Within an epoch the counters show it. At the end of an
- * epoch a snapshot to which no record leads shows it, because only a member that received a SNAP
- * has such a snapshot.
+ * Reads the log on disk for learners that need older transactions than the leader keeps in memory
+ * (quorum.md "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. A gap is
+ * never passed on (ZOOKEEPER-2846, 2418). Within an epoch, the counters reveal a gap. At the end of
+ * an epoch, the sign is a snapshot that no record leads to, because only a member that received a
+ * SNAP has such a snapshot.
  */
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
@@ -35,7 +35,7 @@ interface LogCursorOptions {
   readonly dirs: DataDirs
   /** The learner's last transaction. */
   readonly after: Zxid
-  /** At most this much of the log is read; undefined: no limit. */
+  /** The most bytes of the log to read, or undefined for no limit. */
   readonly limitBytes: number | undefined
 }
 
@@ -70,7 +70,10 @@ export class LogCursor {
     })
   }
 
-  /** Undefined when so much of the log would have to be read that a snapshot is cheaper. */
+  /**
+   * Opens a cursor. Returns undefined if so much of the log would have to be read that a snapshot
+   * is cheaper.
+   */
   static async open(options: LogCursorOptions): Promise<LogCursor | undefined> {
     const { disk, dirs, after, limitBytes } = options
     if (limitBytes !== undefined) {
@@ -92,7 +95,7 @@ export class LogCursor {
     return this.#problem
   }
 
-  /** The problem lies in the files and does not go away. */
+  /** True if the problem is in the files, and won't go away by itself. */
   get isBroken(): boolean {
     return this.#isBroken
   }
@@ -103,10 +106,9 @@ export class LogCursor {
   }
 
   /**
-   * The transactions after those returned before, up to `upTo`, which must be durable. The first
-   * call starts after the newest transaction that is not above `after`. Undefined when the log does
-   * not lead there without a gap. Rejects with StorageError for a damaged file or a failed disk
-   * operation.
+   * Returns the next transactions, up to `upTo`, which must be durable. The first call starts after
+   * the newest transaction that is not above `after`. Undefined when the log does not lead there
+   * without a gap. Rejects with StorageError for a damaged file or a failed disk operation.
    */
   async next(
     upTo: Zxid,
@@ -129,7 +131,10 @@ export class LogCursor {
       : { base, entries }
   }
 
-  /** Returns whether the scan continues. A record at which it stopped is shown again. */
+  /**
+   * Handles one record, and returns whether the scan continues. If it stops, the same record is
+   * visited again later.
+   */
   #visit({ zxid, bytes, start, end }: LogRecord): boolean {
     const previous = this.#last
     if (zxid <= this.#after) {
@@ -150,7 +155,7 @@ export class LogCursor {
     this.#last = zxid
     this.#entriesLeft--
     this.#bytesLeft -= end - start
-    // The next record may be half written.
+    // Stop at `upTo`, because the next record may be half written.
     return zxid < this.#upTo
   }
 
@@ -168,7 +173,8 @@ export class LogCursor {
 }
 
 /**
- * Bytes of a log without its padding, accurate to one step. Zeros inside the log may make it less.
+ * Bytes of a log without its padding, accurate to one step. Zeros inside the log may make the
+ * result too small.
  */
 async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
   const size = (await disk.size(file.path)) ?? 0
@@ -184,7 +190,7 @@ async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
 }
 
 /**
- * How much of the log is read at most instead of sending a snapshot
+ * Returns how much of the log may be read before sending a snapshot is preferred
  * (`zookeeper.snapshotSizeFactor`). The size of a snapshot is that of the newest one on disk, or
  * that of the present tree: after a start with an empty directory the only file may be that of the
  * empty tree.

@@ -1,6 +1,7 @@
 /**
- * The file `logLocation`: where the last process kept its transaction log. It lies beside the
- * snapshots, so that a changed `dataLogDir` can be told from log files that were deleted on purpose.
+ * The file `logLocation` records where the last process kept its transaction log. It lies beside
+ * the snapshots, so that a changed `dataLogDir` can be told from log files that were deleted on
+ * purpose.
  */
 import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
 import { writeAtomically } from './disk.ts'
@@ -8,7 +9,10 @@ import type { RecoveryOptions } from './recovery.ts'
 
 const NAME = 'logLocation'
 const FILE_MAX_BYTES = 8192
-/** Stands for the folder of the file itself, which stays true if `dataDir` is moved or copied. */
+/**
+ * The value for a log in the same folder as this file. It stays correct if `dataDir` is moved or
+ * copied.
+ */
 const HERE = '.'
 
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'log'>
@@ -24,7 +28,10 @@ export async function readLogLocation({ disk, dirs }: Options): Promise<string |
   return text.endsWith('/version-2') ? text : undefined
 }
 
-/** A failure is only logged: an outdated record just makes the next start more careful. */
+/**
+ * Records the current location. A failure is only logged, because an outdated record just makes the
+ * next start more careful.
+ */
 export async function recordLogLocation(options: Options): Promise<void> {
   const { disk, dirs, log } = options
   if ((await readLogLocation(options)) === dirs.logs) return

@@ -1,8 +1,7 @@
 /**
- * Appends transactions and reports when they are durable: group commit driven by completion. While
- * one write is in flight, the next batch fills; when the write ends, one call of `onDurable`
- * reports everything that it covered. There is no timer, one write per batch, and no allocation
- * per transaction.
+ * Appends transactions and reports when they are durable, using group commit. While one write is in
+ * flight, the next batch fills; when the write ends, one call of `onDurable` reports everything
+ * that it covered. There is no timer, one write per batch, and no allocation per transaction.
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import type { Alarm, Clock, Timers } from '../../lib/base/ports.ts'
@@ -16,9 +15,14 @@ import { logName } from './file-names.ts'
 import { ioError, isFull, retryWhileFull, type StorageError } from './storage-error.ts'
 import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
 
-/** A file grows when less than this is left of it (disk.md "Log files"). */
+/**
+ * A log file is extended when less than this remains of its preallocated space (disk.md "Log
+ * files").
+ */
 const PREALLOC_MARGIN_BYTES = 4_096
-/** The event loop never waits for a longer entry: 10 MB take 30 ms on a good disk. */
+/**
+ * The largest entry that the event loop may write itself. Writing 10 MB takes 30 ms on a good disk.
+ */
 const WAITED_MAX_BYTES: number = 64 << 10
 /**
  * Entries that no client waits for are written after this time, or when there are this many bytes.
@@ -37,29 +41,35 @@ type LogConfig = Pick<
 
 export interface LogWriterOptions extends LogConfig {
   readonly disk: Disk
-  /** `<dataLogDir>/version-2` */
+  /** The folder of the log, `<dataLogDir>/version-2`. */
   readonly dir: string
   /** The newest zxid on disk; appended entries are newer. */
   readonly lastZxid: Zxid
   readonly clock: Clock
-  /** The event loop must not wait for a write now, however quick the disk has been. */
+  /**
+   * Returns true while the event loop must not block on a write, however quick the disk has been.
+   */
   readonly mustNotBlock?: () => boolean
   /**
    * With timers, a flush waits until everything that arrived in this turn of the event loop has
-   * been handled: requests that many clients send at the same time become one batch. Absent: it
-   * writes at once.
+   * been handled: requests that many clients send at the same time become one batch. Without
+   * timers, a flush writes at once.
    */
   readonly timers?: Timers
-  /** Everything up to here survives a crash. Called once per batch, in the order of the batches. */
+  /**
+   * Reports that everything up to this zxid is durable. It is called once per batch, in the order
+   * of the batches.
+   */
   readonly onDurable: (upTo: Zxid) => void
   /**
-   * Called once. Afterwards the writer neither writes nor reports anything: after a failed sync
-   * the kernel may have dropped the data, so a second attempt proves nothing.
+   * Reports a failed write, at most once. Afterwards the writer neither writes nor reports
+   * anything: after a failed sync the kernel may have dropped the data, so a second attempt proves
+   * nothing.
    */
   readonly onFailure: (error: StorageError) => void
   /**
-   * The disk is full. Resolves, at once or when it has space again, to whether the same bytes
-   * should be written again. Until then nothing is written or reported.
+   * Called when the disk is full. Resolves, at once or when it has space again, to whether the same
+   * bytes should be written again. Until then nothing is written or reported.
    */
   readonly reclaimSpace?: () => Promise<boolean>
   /**
@@ -71,7 +81,7 @@ export interface LogWriterOptions extends LogConfig {
 
 /** Part of a batch that goes into one file. */
 interface Segment {
-  /** Set when this part begins a file; the zxid is in its name. */
+  /** Set if this part begins a new file. It is the zxid in that file's name. */
   readonly newFile: Zxid | null
   readonly start: number
 }
@@ -101,7 +111,7 @@ interface OpenFile {
   readonly path: string
   /** Offset of the next byte. */
   position: number
-  /** Size with padding. */
+  /** The size of the file, including its padding. */
   size: number
 }
 
@@ -114,13 +124,13 @@ export class LogWriter {
   /** Monotonic time at which the write in flight began. */
   #busySinceMs = 0
   #isFlushDue = false
-  /** A client or another member waits for what was appended. */
+  /** True if a client or another member is waiting for the appended entries. */
   #isAwaited = false
   #later: Alarm | undefined = undefined
   #failed = false
   #closing = false
   #file: OpenFile | null = null
-  /** The next append begins a file. */
+  /** True if the next append starts a new file. */
   #rollNext = true
   #lastZxid: Zxid
   #durableZxid: Zxid
@@ -147,7 +157,7 @@ export class LogWriter {
     return this.#durableZxid
   }
 
-  /** Age of the write in flight; 0: there is none. */
+  /** How long the current write has been running, or 0 if there is none. */
   get writingForMs(): number {
     return this.#busy ? this.#options.clock.monotonicMs() - this.#busySinceMs : 0
   }
@@ -164,7 +174,7 @@ export class LogWriter {
     return endRecord(this.#filling.writer, mark)
   }
 
-  /** The same for an entry that is serialised already. */
+  /** Like `append`, for an entry that is already serialised. */
   appendEntry(zxid: Zxid, bytes: Uint8Array): number {
     const mark = this.#begin(zxid)
     this.#filling.writer.raw(bytes, 0, bytes.length)
@@ -189,7 +199,8 @@ export class LogWriter {
   }
 
   /**
-   * The same for entries that no client waits for: one write covers all that arrive within 20 ms.
+   * Like `flush`, for entries that no client is waiting for. One write covers all that arrive
+   * within 20 ms.
    */
   flushLater(): void {
     if (this.#isAwaited || this.#busy || this.#filling.segments.length === 0) return
@@ -210,7 +221,7 @@ export class LogWriter {
 
   readonly #laterIsNow = (): void => {
     this.#later = undefined
-    // These entries were not awaited until now.
+    // Measure the waiting time from now, because nothing was waiting for these entries before.
     this.#filling.beganMs = this.#options.clock.monotonicMs()
     this.#writeWhatWaits()
   }
@@ -222,7 +233,10 @@ export class LogWriter {
     else this.#writeWhatWaits()
   }
 
-  /** Several entries at a time show that there is other work to be done meanwhile. */
+  /**
+   * Whether the event loop may block on this write. A batch of several entries shows that it has
+   * other work to do.
+   */
   #mayWaitFor(file: OpenFile): boolean {
     const { entries, segments, writer } = this.#filling
     if (entries !== 1 || segments[0]?.newFile !== null) return false
@@ -379,7 +393,7 @@ export class LogWriter {
       return
     }
     file.handle.extend(target, error => {
-      // On a full disk the write decides, which needs less space.
+      // Ignore a full disk here. The write itself needs less space, and may still succeed.
       if (!isFull(error) && this.#refused(file, error)) return
       if (error === undefined) file.size = target
       write()
@@ -387,8 +401,8 @@ export class LogWriter {
   }
 
   /**
-   * After a full disk the bytes are written again as a whole, because the disk may have taken a
-   * part. Other programs may take the new space first, so the disk can be full again.
+   * Writes bytes. After a full disk, all of them are written again, because the disk may have taken
+   * a part. Other programs may take the new space first, so the disk can be full again.
    */
   #put(file: OpenFile, bytes: Uint8Array, done: (error?: Error) => void): void {
     const { reclaimSpace } = this.#options
@@ -432,7 +446,9 @@ export class LogWriter {
     this.#wake()
   }
 
-  /** Not needed if a waiting entry begins a new file anyway. */
+  /**
+   * Starts a new file if the current one is too large, unless a waiting entry starts one anyway.
+   */
   #rollForSize(): void {
     if (this.#filling.segments.every(segment => segment.newFile === null)) this.#rollNext = true
   }

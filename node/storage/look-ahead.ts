@@ -3,27 +3,30 @@ import type { Znodes } from '../tree/znodes.ts'
 import { ENTRY_MIN_BYTES, RECORD_HEAD_BYTES } from './txn-log.ts'
 
 const ENTRIES_AHEAD = 32
-/** In an entry that begins with a path: behind the header and the length of the path. */
+/**
+ * The offset of the path in an entry that begins with one, after the header and the path's length.
+ */
 const PATH_OFFSET: number = ENTRY_MIN_BYTES + 4
 
 type Index = Pick<Znodes, 'hashOf' | 'warm'>
 
 /**
- * Warms the index for the paths of the next entries of a log, before they are replayed. These
- * entries are not checked yet, and not all have a path. A wrong path costs only time.
+ * Loads the path index into the CPU cache for the paths of the next entries of a log, before they
+ * are replayed. These entries are not checked yet, and not all have a path. A wrong path costs only
+ * time.
  */
 export class LookAhead {
   readonly #index: Index
   readonly #hashes = new Int32Array(ENTRIES_AHEAD)
   #view: DataView = NO_VIEW
-  /** The first entry in `#view` for which the index is not warm. */
+  /** The first entry in `#view` that hasn't been prefetched yet. */
   #next = 0
 
   constructor(index: Index) {
     this.#index = index
   }
 
-  /** The entry at `start` is replayed next. */
+  /** Prefetches from the entry at `start`, which is replayed next. */
   from(view: DataView, start: number): void {
     if (view !== this.#view || start >= this.#next) this.#warm(view, start)
   }

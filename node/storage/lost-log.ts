@@ -27,7 +27,7 @@ export async function findLostLog(
 ): Promise<string | undefined> {
   const { disk, dirs, log, createDirs = true } = options
   const isSeparate = dirs.logs !== dirs.snapshots
-  // A disk in memory has no size for a folder.
+  // The in-memory disk reports no size for a folder, so list it too.
   const exists =
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
   const former = await readLogLocation(options)
@@ -60,8 +60,9 @@ export async function findLostLog(
 }
 
 /**
- * Even a member that could get the data from its leader must not start: it would begin a second log
- * in `dataDir`, and putting the line back would then fail.
+ * Refuses to start if the log is still in its former folder. Even a member that could get the data
+ * from its leader must not start: it would begin a second log in `dataDir`, and putting the line
+ * back would then fail.
  */
 async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
   // The old folder may be unreadable by now. Then its log counts as lost.

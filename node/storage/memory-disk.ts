@@ -46,7 +46,7 @@ interface PendingWrite {
 }
 
 export class MemoryDisk implements Disk {
-  /** Calls of LogFile.write and writeNow, failed ones included. */
+  /** The number of calls of `LogFile.write` and `writeNow`, including failed ones. */
   logWrites = 0
   /** Writes that would exceed this are refused. */
   capacityBytes: number = Number.MAX_SAFE_INTEGER

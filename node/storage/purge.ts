@@ -11,9 +11,9 @@ import { filesFrom } from './txn-log.ts'
 export const PURGE_RETAIN_MIN = 3
 
 /**
- * Keeps the `retain` newest snapshots that pass the precheck, and every log from the one that may
- * hold the successor of the oldest of them. If there are fewer snapshots, nothing is removed.
- * Returns the paths removed. Safe while snapshots and logs are being written.
+ * Keeps the `retain` newest snapshots that pass the precheck, and all logs that are needed to
+ * replay from the oldest of them. If there are fewer snapshots, nothing is removed. Returns the
+ * paths removed. Safe while snapshots and logs are being written.
  */
 export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise<string[]> {
   const keep = Math.max(retain, PURGE_RETAIN_MIN)
@@ -26,8 +26,8 @@ export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise
 }
 
 /**
- * The newest intact snapshot, if older files could be removed. A disk that runs full may be left
- * with this one only, so it is read as a whole first.
+ * Returns the newest intact snapshot, if there are older files that could be removed. A full disk
+ * may be left with only this snapshot, so all of it is verified first.
  */
 export async function onlyNeeded(
   disk: Disk,
@@ -59,8 +59,9 @@ export async function purgeBefore(
 }
 
 /**
- * Snapshots come first, so that an interruption leaves none whose log is gone: a start that cannot
- * load the newer ones would use it. Each kind begins with the oldest, so that no log has a gap.
+ * Lists the files to remove. Snapshots come first, so that an interruption leaves none whose log is
+ * gone: a start that cannot load the newer ones would use it. Each kind is listed oldest first, so
+ * that no log has a gap.
  */
 async function notNeeded(
   disk: Disk,

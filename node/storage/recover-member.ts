@@ -1,7 +1,8 @@
 /**
- * Recovery for a member whose data other voters have, too: damage and gaps do not prevent the
- * start. The member begins with what lies before them, or without data if no snapshot leads there.
- * All data is set aside, and the disk counts as incomplete until a leader has sent the rest.
+ * Loads the data of a member of an ensemble. Other voters have the same data, so damage and gaps
+ * don't prevent the start. The member begins with what lies before them, or without data if no
+ * snapshot leads there. All data is set aside, and the disk counts as incomplete until a leader has
+ * sent the rest.
  */
 import { hex, NO_ZXID, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { discardAll } from './discard.ts'
@@ -17,9 +18,9 @@ import { StorageError } from './storage-error.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 
 /**
- * Like `recover`, which starts again after each repair: `attempt` returns fresh options each time.
- * Rejects like `recover` when no other voter can send what is lost, and when the data cannot be set
- * aside.
+ * Like `recover`, but repairs damage and then starts again. `attempt` returns fresh options for
+ * each try. Rejects like `recover` when no other voter can send what is lost, and when the data
+ * cannot be set aside.
  */
 export async function recoverMember(
   attempt: () => RecoveryOptions,
@@ -44,7 +45,10 @@ export async function recoverMember(
   }
 }
 
-/** A lost log counts as a hole: the member elects no leader that lacks those writes too. */
+/**
+ * Records a lost log as a hole, so that the member doesn't help to elect a leader that lacks those
+ * writes too.
+ */
 async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
   const { disk, dirs } = options
   const { committed = NO_ZXID } = records
@@ -55,7 +59,7 @@ async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Pr
   await records.lose(`${loss}: ${dirs.logs}`)
 }
 
-/** Returns false if it has changed nothing. */
+/** Tries to repair the files after a failed recovery. Returns false if it has changed nothing. */
 async function repair(
   options: RecoveryOptions,
   records: DiskRecords,
@@ -91,7 +95,10 @@ async function startOver(
   await discardAll(options)
 }
 
-/** `lostFrom`: from here on the loss is certain; undefined: it may be a write that was torn. */
+/**
+ * Sets the damaged data aside and records the loss. `lostFrom` is the zxid from which the loss is
+ * certain, or undefined if it may only be a torn write.
+ */
 async function giveUp(
   options: RecoveryOptions,
   records: DiskRecords,
@@ -102,7 +109,8 @@ async function giveUp(
   await setAside(options, reason)
   if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
   if (lostFrom !== undefined) {
-    // Files from Apache have no record of the last commit, but their names show how far they reach.
+    // Files from Apache have no record of the last commit, but their names show which zxids they
+    // reach.
     const files = [
       ...(await listLogs(disk, dirs.logs)),
       ...(await listSnapshots(disk, dirs.snapshots)),
@@ -116,8 +124,8 @@ async function giveUp(
 }
 
 /**
- * Whether there are snapshots, and each has wrong bytes. One that fails for another reason, such as
- * a lack of memory, would fail on every member.
+ * Whether there are snapshots, and all of them are corrupt. A snapshot that fails for another
+ * reason, such as a lack of memory, would fail on every member.
  */
 async function areSnapshotsDamaged({ disk, dirs, compression }: RecoveryOptions): Promise<boolean> {
   const files = await listSnapshots(disk, dirs.snapshots)

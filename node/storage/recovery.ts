@@ -26,9 +26,12 @@ import { type DigestPoint, maybeValid, type SnapshotTrailer } from './snapshot-f
 import { StorageError } from './storage-error.ts'
 import { type LogRecord, scanLogs } from './txn-log.ts'
 
-/** Snapshots tried before giving up. */
+/** How many snapshots recovery tries before it gives up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
-/** The tree cannot grow by much more than its log between two checks of its free memory. */
+/**
+ * How much log is replayed between two checks for unused memory. The tree can't grow by much more
+ * than that in between.
+ */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
 export const INITIALIZE_MARKER = 'initialize'
 
@@ -39,24 +42,30 @@ export interface RecoveryOptions {
   readonly timers: Timers
   readonly clock: Clock
   readonly log: Log
-  /** An empty database; called once per attempt. */
+  /** Creates an empty database. It is called once per attempt. */
   readonly newDatabase: () => Database
-  /** zookeeper.db.autocreate: an empty directory is a new member, not one that lost its disk. */
+  /**
+   * The setting zookeeper.db.autocreate. If true, an empty directory means a new member rather than
+   * a lost disk.
+   */
   readonly autocreate: boolean
-  /** zookeeper.snapshot.trust.empty: a log without a snapshot is replayed over nothing. */
+  /**
+   * The setting zookeeper.snapshot.trust.empty. If true, a log without a snapshot is replayed over
+   * an empty tree.
+   */
   readonly trustEmptySnapshot: boolean
   /** Completes the tree of a new member, before it is written to snapshot.0. */
   readonly onNew?: (database: Database) => void
-  /** Method of the snapshot.0 that an empty member writes. */
+  /** The compression of the snapshot.0 that an empty member writes. */
   readonly snapshotMethod: SnapshotMethod
-  /** zookeeper.datadir.autocreate; default true. */
+  /** The setting zookeeper.datadir.autocreate, which is true by default. */
   readonly createDirs?: boolean
-  /** Another voter has the data too, so a leader can replace what is damaged here. */
+  /** True if another voter has the data too, so a leader can replace what is damaged here. */
   readonly hasOthers?: boolean
-  /** The member has served with this transaction, so its tree was exact from there on. */
+  /** A transaction at which the member was serving, so its tree was exact from there on. */
   readonly servedZxid?: Zxid | undefined
   /**
-   * Called with every replayed transaction, in order: fills the committed-log cache. `record` is
+   * Called with every replayed transaction, in order, to fill the committed-log cache. `record` is
    * valid during the call only.
    */
   readonly onReplayed?: (txn: Txn, record: LogRecord) => void
@@ -65,17 +74,23 @@ export interface RecoveryOptions {
 export interface Recovered {
   readonly database: Database
   /**
-   * The newest durable zxid; -1 when there is no data and that cannot be trusted (disk.md
-   * "Recovery").
+   * The newest durable zxid. It is -1 if there is no data and the member can't be sure that it is
+   * new (disk.md "Recovery").
    */
   readonly lastZxid: Zxid
   readonly snapshot: SnapshotFile | null
   readonly txnsReplayed: number
-  /** Transactions after which the tree differed from the leader's (quorum.md "Tree digest"). */
+  /**
+   * The number of transactions after which the tree differed from the leader's (quorum.md "Tree
+   * digest").
+   */
   readonly digestMismatches: number
-  /** The marker `initialize` was there: the administrator says that this member is new. */
+  /**
+   * True if the marker `initialize` was there, with which an administrator declares the member to
+   * be new.
+   */
   readonly isMarkedNew: boolean
-  /** A transaction behind a hole that no leader has filled yet (`hole.ts`). */
+  /** The zxid of a transaction after a hole that no leader has filled yet (`hole.ts`). */
   readonly holeUpTo?: Zxid | undefined
 }
 
@@ -122,9 +137,9 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
 }
 
 /**
- * A snapshot of any transaction, complete or not, proves that there was data. Apache begins with an
- * empty tree then. The snapshot of zxid 0 has nothing to lose: it comes from an interrupted first
- * start.
+ * Refuses to start empty if there is any snapshot, even an incomplete one, because it proves that
+ * there was data. Apache would start with an empty tree. The exception is the snapshot of zxid 0,
+ * which comes from an interrupted first start.
  */
 async function refuseRemains({ disk, dirs }: RecoveryOptions): Promise<void> {
   const [newest] = await listSnapshots(disk, dirs.snapshots)
@@ -141,9 +156,9 @@ interface LoadedSnapshot {
 }
 
 /**
- * The newest snapshot that loads; null when there is no candidate. With `notAfter`, only a snapshot
- * without traces of newer transactions. Rejects with StorageError `missing` when candidates exist
- * but none loads.
+ * Loads the newest usable snapshot, or returns null if there is no candidate. With `notAfter`, it
+ * only accepts a snapshot that contains no newer transactions. Rejects with StorageError `missing`
+ * when candidates exist but none loads.
  */
 export async function loadSnapshot(
   options: RecoveryOptions,
@@ -237,14 +252,14 @@ export async function replay(
 }
 
 /**
- * A killed process may have written records, or renamed a snapshot or an epoch file, without
- * syncing that. From now on the member counts them as its own, so they must survive a power loss.
- * Only the newest log can have such records.
+ * Syncs what the previous process left. A killed process may have written records, or renamed a
+ * snapshot or an epoch file, without syncing that. From now on the member counts them as its own,
+ * so they must survive a power loss. Only the newest log can have such records.
  */
 async function syncLastChanges({ disk, dirs }: RecoveryOptions): Promise<void> {
   const newest = (await listLogs(disk, dirs.logs)).at(-1)
   const size = newest === undefined ? undefined : await disk.size(newest.path)
-  // The length stays, and everything becomes durable.
+  // Truncating to the current size changes nothing, but syncs the file.
   if (newest !== undefined && size !== undefined) await disk.truncate(newest.path, size)
   for (const dir of new Set([dirs.snapshots, dirs.logs])) await disk.syncDir(dir)
 }
@@ -296,7 +311,10 @@ class Replay {
     return true
   }
 
-  /** The start must not need more memory than the member did when it accepted these writes. */
+  /**
+   * Compacts the tree during the replay, so that a start needs no more memory than the member did
+   * when it accepted these writes.
+   */
   #compact(): void {
     const { database } = this.#base
     this.#uncompactedBytes = 0
@@ -348,7 +366,9 @@ async function prepareDir(options: RecoveryOptions, dir: string): Promise<void> 
   }
 }
 
-/** Files of one kind in the directory of the other are the sign of a wrong configuration. */
+/**
+ * Checks for logs in the snapshot directory and vice versa, which indicate a wrong configuration.
+ */
 async function checkPlaces(disk: Disk, dirs: DataDirs): Promise<void> {
   if (dirs.snapshots === dirs.logs) return
   const misplaced = [
@@ -361,14 +381,20 @@ async function checkPlaces(disk: Disk, dirs: DataDirs): Promise<void> {
   throw new StorageError('misplaced', first.path, undefined, what)
 }
 
-/** Removes snapshots that a crash interrupted. `currentEpoch.tmp` has a meaning and stays. */
+/**
+ * Removes snapshots that a crash interrupted. `currentEpoch.tmp` is kept, because the epoch checks
+ * read it.
+ */
 async function removeInterrupted(disk: Disk, dir: string): Promise<void> {
   for (const name of await disk.list(dir)) {
     if (name.startsWith('snapshot.') && name.endsWith('.tmp')) await disk.remove(`${dir}/${name}`)
   }
 }
 
-/** The marker is valid for one start (disk.md "Recovery"). */
+/**
+ * Removes the marker `initialize`, which is valid for one start, and returns whether it was there
+ * (disk.md "Recovery").
+ */
 async function takeMarker(disk: Disk, dir: string): Promise<boolean> {
   const path = `${dir}/${INITIALIZE_MARKER}`
   if ((await disk.size(path)) === undefined) return false

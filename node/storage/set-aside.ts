@@ -1,5 +1,5 @@
 /**
- * Data that the ensemble does not have is kept before it is truncated or replaced.
+ * Keeps a copy of data that the ensemble doesn't have, before it is truncated or replaced.
  * `set-aside/<time>` beside `version-2` is a data directory of its own, on which a standalone
  * member can start (quorum-lost.md#set-aside-data). If logs have a volume of their own, they stay
  * there, in a folder of the same name. Only an administrator removes a complete folder: it may be
@@ -18,7 +18,10 @@ import { ioError, StorageError } from './storage-error.ts'
 import { scanLogs } from './txn-log.ts'
 
 const FOLDER = 'set-aside'
-/** Says what a folder holds. It is written last: a folder without it is incomplete. */
+/**
+ * The file that describes a folder's content. It is written last, so a folder without it is
+ * incomplete.
+ */
 const ABOUT = 'about.txt'
 const NOTES: readonly string[] = [...Object.values(EPOCH_FILES), ...Object.values(RECORD_FILES)]
 
@@ -30,9 +33,9 @@ interface Place {
 }
 
 /**
- * Resolves when everything is durable under its second name. No log or snapshot may be written
- * meanwhile. Rejects with StorageError when a disk operation fails: then nothing is kept, and
- * nothing may be truncated.
+ * Sets the current data aside, and resolves when the copy is durable. No log or snapshot may be
+ * written meanwhile. Rejects with StorageError when a disk operation fails: then nothing is kept,
+ * and nothing may be truncated.
  */
 export async function setAside(options: RecoveryOptions, reason: string): Promise<void> {
   const { disk, dirs, log } = options
@@ -89,7 +92,7 @@ async function placesOf(disk: Disk, { snapshots, logs }: DataDirs): Promise<Plac
   ]
 }
 
-/** Every member that starts without data has one. */
+/** Whether this is the empty snapshot that every member writes when it starts without data. */
 function isEmptySnapshot({ name, zxid }: StorageFile): boolean {
   return zxid === NO_ZXID && name.startsWith('snapshot')
 }
@@ -109,8 +112,8 @@ async function removeUnfinished(disk: Disk, places: readonly Place[]): Promise<s
 }
 
 /**
- * The time, but later than that of every other folder, also if the clock was set back: the names
- * show the order, and none is used twice.
+ * Names a new folder after the current time. The name always sorts after all existing ones, even if
+ * the clock was set back, so names show the order and are never reused.
  */
 function nameFor(wallMs: number, taken: readonly string[]): string {
   const [, day = '', time = ''] = /^(.{10}T)(.{8})/.exec(taken.at(-1) ?? '') ?? []
@@ -134,8 +137,8 @@ async function keep(disk: Disk, { dir, under, files }: Place, name: string): Pro
 }
 
 /**
- * Whether a folder holds these files already. Otherwise a member that crashes again and again
- * between keeping and truncating its data would keep it again and again.
+ * Whether a folder holds these files already. Without this check, a member that keeps crashing
+ * before it truncates its data would make another copy each time.
  */
 async function holdsAll(disk: Disk, places: readonly Place[], name: string): Promise<boolean> {
   for (const { under, files } of places) {

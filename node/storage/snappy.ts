@@ -6,16 +6,16 @@ import { JuteError } from '../../lib/wire/reader.ts'
 import type { ByteSink, ByteSource } from './disk.ts'
 import { SNAPPY_MAGIC } from './snapshot-format.ts'
 
-/** Data in one block that this member writes; the same as in snappy-java. */
+/** The amount of data in each block that we write, which is the same as in snappy-java. */
 const BLOCK_BYTES: number = 32 << 10
-/** Data in one block that this member reads: other writers may use larger ones. */
+/** The most data in a block that we read. Other writers may use larger blocks than ours. */
 const BLOCK_MAX_BYTES: number = 64 << 20
 const STREAM_HEADER_BYTES = 16
 const HASH_BITS = 14
-/** No copy begins in the last bytes of a block. */
+/** The compressor starts no back-reference within this many bytes of the end of a block. */
 const MARGIN_BYTES = 15
 
-/** Worst case of one compressed block. */
+/** The largest possible size of a block after compression. */
 export function snappyMaxLength(length: number): number {
   return 32 + length + Math.ceil(length / 6)
 }
@@ -164,7 +164,7 @@ function decompressElements(
     if (offset === 0 || offset > to || to + length > out.length) {
       throw new JuteError('snappy copy reaches outside its block')
     }
-    // Byte by byte: the copy may overlap what it writes.
+    // Copy byte by byte, because the source may overlap the destination.
     for (let i = 0; i < length; i++, to++) out[to] = out[to - offset]!
   }
   return to

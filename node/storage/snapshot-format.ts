@@ -22,20 +22,26 @@ export const SNAPSHOT_HEADER_BYTES = 16
 const END_BYTES = [0, 0, 0, 1, 0x2f] as const
 /** A plain file shorter than this cannot hold a header or a seal. */
 const PLAIN_MIN_BYTES = 10
-/** long adler32, ustring "/". */
+/** The size of a seal: `long adler32, ustring "/"`. */
 const SEAL_BYTES = 13
-/** long zxid and its seal. */
+/** The size of the last zxid and its seal. */
 const LAST_ZXID_BYTES: number = 8 + SEAL_BYTES
-/** Digests of version 1 are hexadecimal text; nothing longer can follow the tree. */
+/**
+ * The size limit for everything after the tree. The longest trailer has a version 1 digest, which
+ * is hexadecimal text.
+ */
 const TRAILER_MAX_BYTES = 256
 export const SNAPPY_MAGIC: readonly number[] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
 export const GZIP_MAGIC = [0x1f, 0x8b] as const
 
-/** The point from which the tree is exact: the last transaction when the digest was written. */
+/**
+ * The point from which the tree is exact, which is the last transaction at the time the digest was
+ * written.
+ */
 export interface DigestPoint {
   readonly zxid: Zxid
   readonly version: number
-  /** Unsigned 64 bits; null for the text digests before version 2. */
+  /** The digest as an unsigned 64-bit number, or null for the text digests before version 2. */
   readonly treeDigest: bigint | null
 }
 
@@ -76,8 +82,8 @@ export function writeTrailer(writer: Writer, sum: number, trailer: SnapshotTrail
 }
 
 /**
- * Longer than any realistic jute.maxbuffer. Most damaged lengths exceed it, and are found before
- * the parser has collected that many bytes.
+ * The size limit of a field, which is larger than any realistic jute.maxbuffer. Most damaged
+ * lengths exceed it, and are found before the parser has collected that many bytes.
  */
 const SNAPSHOT_FIELD_BYTES_MAX: number = 256 << 20
 
@@ -115,7 +121,7 @@ export class SnapshotParser {
     this.#tailLength = length
   }
 
-  /** Call this after the last chunk. */
+  /** Checks the trailer and returns it. Call this after the last chunk. */
   finish(): SnapshotTrailer {
     if (!this.#tree.done) throw new JuteError('the snapshot ends inside its tree')
     const reader = new Reader(this.#tail)

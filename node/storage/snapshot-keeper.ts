@@ -15,23 +15,28 @@ import { filesFrom } from './txn-log.ts'
  */
 const LOGS_PER_SNAPSHOT_MAX = 2
 
-/** A smaller snapshot is written in a moment, and needs no turn. */
+/**
+ * The size from which a snapshot must wait for its turn. A smaller one is written almost instantly.
+ */
 const TURN_FROM_BYTES: number = 8 << 20
-/** A member whose snapshot hangs must not keep the others from theirs. */
+/** The longest wait for a turn, so that one member's hanging snapshot can't block the others. */
 const TURN_WAIT_MAX_MS = 600_000
 
-/** A snapshot is required if the tree has lost this part of its size, and at least these bytes. */
+/**
+ * A snapshot is required once the tree has shrunk by this share of its size, and by a minimum
+ * number of bytes.
+ */
 const SHRUNK_PART: number = 1 / 4
 const SHRUNK_BYTES: number = 32 << 20
 
-/** For a snapshot on request, while much data changes. */
+/** How often a requested snapshot is attempted while a lot of data is changing. */
 const ATTEMPTS_MAX = 3
 
 /** Keeps a majority of the voters from writing snapshots at the same time. */
 export interface SnapshotTurn {
   /** Whether this member may write now. If not, `startIfNeeded` is called when it may. */
   ask(): boolean
-  /** The snapshot has ended, or is no longer wanted. */
+  /** Gives up the turn, because the snapshot has ended or is no longer wanted. */
   end(): void
 }
 
@@ -41,7 +46,7 @@ type SnapshotConfig = Pick<
 >
 
 export interface SnapshotKeeperOptions extends SnapshotConfig {
-  /** The current database: a restore replaces it. */
+  /** Returns the current database, which a restore may replace. */
   readonly database: () => Database
   readonly disk: Disk
   readonly dirs: DataDirs
@@ -56,23 +61,23 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
    * is synchronised.
    */
   readonly isExact: () => boolean
-  /** The snapshot that the last start loaded; null: none. */
+  /** The snapshot that was loaded at the start, or null if there was none. */
   readonly loaded: SnapshotFile | null
   /**
-   * Transactions that the last start replayed: from half of snapCount on, a snapshot is due at
-   * once.
+   * The number of transactions replayed at the start. If it is at least half of snapCount, a
+   * snapshot is due at once.
    */
   readonly txnsReplayed: number
-  /** An entry of this size goes to the log. */
+  /** Called with the size of each entry that goes to the log. */
   readonly onLogged?: (bytes: number) => void
   readonly onTaken: (durationMs: number) => void
   readonly onError: () => void
-  /** The log continues in a new file. */
+  /** Called when the log must continue in a new file. */
   readonly onRoll: () => void
   /** See `SnapshotOptions`. */
   readonly untilLogged: () => Promise<void>
   readonly spareBytes?: (() => number) | undefined
-  /** Absent: there are no other members. */
+  /** Coordinates snapshots with the other members. Absent on a standalone server. */
   readonly turn?: SnapshotTurn | undefined
 }
 
@@ -81,27 +86,39 @@ export class SnapshotKeeper {
   readonly #options: SnapshotKeeperOptions
   readonly #schedule: SnapshotSchedule
   #removal: Promise<unknown> | undefined = undefined
-  /** Files are being truncated, or may be, until an entry is appended or a role is settled. */
+  /**
+   * True while files may be truncated, which lasts until an entry is appended or a role has
+   * settled.
+   */
   #isQuiet = false
   #running: SnapshotWrite | undefined = undefined
   #last: SnapshotFile | null
   #stopped = false
-  /** The next start would have too much to replay, too many files or no snapshot to begin with. */
+  /**
+   * True if the next start would otherwise have too much to replay, too many log files or no
+   * snapshot at all.
+   */
   #isRequired: boolean
-  /** Enough has been logged for a snapshot, which may wait for its turn. */
+  /** True if enough has been logged for a snapshot, which may still be waiting for its turn. */
   #isDue = false
-  /** The two kinds fail under different loads, so they alternate after `TooManyChanges`. */
+  /**
+   * Whether the next snapshot is still rather than fuzzy. The two kinds fail under different loads,
+   * so they alternate after `TooManyChanges`.
+   */
   #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
-  /** The log ended here, and the next entry begins a file that no snapshot has caused. */
+  /**
+   * The zxid at which the log was reopened. The next entry starts a new file, although no snapshot
+   * was taken.
+   */
   #reopenedAt: Zxid | undefined = undefined
-  /** This much log makes a snapshot due whatever the factor says. */
+  /** This much log makes a snapshot due, regardless of the size of the tree. */
   logMaxBytes: number = Number.POSITIVE_INFINITY
   /** Bytes of entries since the last snapshot was begun. */
   #loggedBytes = 0
   /**
-   * This member's part of `logMaxBytes`, from a half to all of it. Members of an ensemble log the
-   * same entries, and must not all write a snapshot at the same time.
+   * This member's share of `logMaxBytes`, between a half and all of it. Members of an ensemble log
+   * the same entries, and must not all write a snapshot at the same time.
    */
   #share: number
   /** Entries since `#last` was begun, including those that the last start replayed. */
@@ -138,9 +155,10 @@ export class SnapshotKeeper {
   }
 
   /**
-   * A transaction was appended: starts a snapshot when one is due. A snapshot of a large tree waits
-   * until the log is as long. Otherwise a busy member would write the same znodes again
-   * and again, and replaying the log takes no longer than reading the snapshot.
+   * Counts an appended transaction, and starts a snapshot if one is due. For a large tree, the
+   * snapshot waits until the log has grown to the size of the tree. Otherwise a busy member would
+   * write the same znodes again and again, and replaying the log takes no longer than reading the
+   * snapshot.
    *
    * The log is rolled when the snapshot is complete. So one that waits, fails or is cancelled adds
    * no log file.
@@ -169,8 +187,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Call this regularly. A start replays the log through the largest tree since the last snapshot.
-   * So the memory limit could not be lowered after a large deletion, unless a snapshot follows it.
+   * Requires a snapshot after the tree has shrunk. Call this regularly. A start needs memory for
+   * the largest tree since the last snapshot, so without a new one, the memory limit couldn't be
+   * lowered after a large deletion.
    */
   checkSize(): void {
     const { isStandIn, tree } = this.#options.database()
@@ -182,17 +201,22 @@ export class SnapshotKeeper {
     this.startIfNeeded()
   }
 
-  /** The next `startIfNeeded` takes a snapshot, however short the log is. */
+  /** Makes the next `startIfNeeded` take a snapshot, however short the log is. */
   require(): void {
     this.#isRequired = true
   }
 
-  /** After a start or a truncation, the entry that follows `lastZxid` begins a new log file. */
+  /**
+   * Records that the log was reopened after a start or a truncation, so the entry after `lastZxid`
+   * begins a new file.
+   */
   logReopened(lastZxid: Zxid): void {
     this.#reopenedAt = lastZxid
   }
 
-  /** A snapshot is required if the newest one needs too many log files with the new one. */
+  /**
+   * Requires a snapshot if the newest one would need too many log files once the new file exists.
+   */
   async #oweForLogs(reopenedAt: Zxid): Promise<void> {
     this.#reopenedAt = undefined
     const { disk, dirs, log } = this.#options
@@ -215,10 +239,10 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Starts a snapshot that is due or required, if it is this member's turn. One is required after a start
-   * that had much to replay, so that the next start has less. If a change of roles cancels it, the
-   * next role starts it again. It waits until the tree is exact, because only then it states the
-   * digest by which a start finds a hole behind it.
+   * Starts a snapshot that is due or required, if it is this member's turn. One is required after a
+   * start that had much to replay, so that the next start has less. If a change of roles cancels
+   * it, the next role starts it again. It waits until the tree is exact, because only then can the
+   * snapshot include the digest that lets a later start detect a hole after it.
    */
   startIfNeeded(): void {
     const isDue = this.#isDue
@@ -241,8 +265,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Takes a snapshot that shows the tree at a single moment from now on, so it can be used without
-   * the log. Waits for a snapshot that is being written already.
+   * Takes a snapshot that shows the tree at one moment, no earlier than this call, so it can be
+   * used without the log. Waits for a snapshot that is being written already.
    */
   async take(): Promise<SnapshotFile> {
     for (let attempt = 1; ; attempt++) {
@@ -256,8 +280,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Removes files that are no longer needed, unless files are being truncated: the truncation might
-   * need what this removes. Undefined: not now.
+   * Runs `work`, which removes files that are no longer needed. While files are being truncated it
+   * returns undefined instead, because the truncation might need them.
    */
   async remove<T>(work: () => Promise<T>): Promise<T | undefined> {
     if (this.#isQuiet || this.#removal !== undefined) return undefined
@@ -270,7 +294,7 @@ export class SnapshotKeeper {
     }
   }
 
-  /** No more files are being truncated, even if nothing is appended for a long time. */
+  /** Records that the truncation is over, even if nothing is appended for a long time. */
   resume(): void {
     this.#isQuiet = false
   }

@@ -1,12 +1,12 @@
 import type { Random } from '../../lib/base/ports.ts'
 
 const SNAP_COUNT_MIN = 2
-/** Upper limit of the Random port. */
+/** The largest bound that `Random.int` accepts. */
 const RANDOM_BELOW_MAX = 2 ** 31
 
 /**
- * Decides after which append a snapshot is due: half of the limits plus a random part, so that the
- * members of an ensemble do not all write at once.
+ * Decides when a snapshot is due. The threshold is half of each limit plus a random amount, so that
+ * the members of an ensemble do not all write at once.
  */
 export class SnapshotSchedule {
   readonly #snapCount: number
@@ -25,7 +25,10 @@ export class SnapshotSchedule {
     this.#reset()
   }
 
-  /** Returns true when a snapshot is due: roll the log and start one. The count begins again. */
+  /**
+   * Counts an entry. Returns true if the caller should now roll the log and start a snapshot, and
+   * then restarts the count.
+   */
   onAppend(entryBytes: number): boolean {
     this.#txns += 1
     this.#bytes += entryBytes

@@ -33,7 +33,7 @@ import { databaseTarget, type TreeTarget, TreeWriter } from './tree-stream.ts'
 
 interface SnapshotOptions {
   readonly disk: Disk
-  /** `<dataDir>/version-2` */
+  /** The folder of the snapshots, `<dataDir>/version-2`. */
   readonly dir: string
   readonly database: Database
   readonly method: SnapshotMethod
@@ -46,22 +46,28 @@ interface SnapshotOptions {
   readonly exact?: boolean
   /** See the key in config/keys/storage.ts; default true. */
   readonly serializeLastProcessedZxid?: boolean
-  /** Shows the tree at the moment of `startSnapshot`, for use without the log: a backup. */
+  /**
+   * If true, the snapshot shows the tree exactly as it was at `startSnapshot`, so it can serve as a
+   * backup without the log.
+   */
   readonly isStill?: boolean
   /**
    * Resolves when everything that the tree shows is in the log. A log that ends before its newest
-   * snapshot has a gap that no older snapshot can bridge. Absent: there is no log to wait for.
+   * snapshot has a gap that no older snapshot can bridge. Leave it out if there is no log.
    */
   readonly untilLogged?: () => Promise<void>
-  /** The memory that the member has beside the present tree. Absent: there is no limit. */
+  /**
+   * Returns the memory that is available in addition to the current tree. Without it, there is no
+   * limit.
+   */
   readonly spareBytes?: (() => number) | undefined
   /** Bytes of one slice of work; the default takes a few milliseconds. */
   readonly chunkBytes?: number
-  /** The disk has taken another slice. */
+  /** Called after each slice has been written. */
   readonly onProgress?: (() => void) | undefined
 }
 
-/** The snapshot was cancelled on request; no file is left. */
+/** Thrown when a snapshot was cancelled on request. No file is left behind. */
 export class SnapshotCancelled extends Error {
   constructor() {
     super('the snapshot was cancelled')
@@ -70,8 +76,9 @@ export class SnapshotCancelled extends Error {
 }
 
 /**
- * The changes during a snapshot would not fit into memory. A still snapshot holds their old values
- * now. A start holds the newer values of a fuzzy one while it replays the log of older ones.
+ * Thrown when the changes during a snapshot wouldn't fit into memory. For a still snapshot, the
+ * member must keep their old values while it writes. For a fuzzy one, the next start must hold
+ * their newer values while it replays the log.
  */
 export class TooManyChanges extends SnapshotCancelled {
   override readonly message =
@@ -98,11 +105,15 @@ export interface SnapshotWrite {
   cancel(): void
 }
 
-/** Sessions, ACL lists and zxid are taken at the moment of the call. */
+/**
+ * Starts writing a snapshot. The sessions, ACL lists and zxid are captured at the moment of the
+ * call.
+ */
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
-  // Saved records are in a buffer that doubles, and then in a chunk.
+  // Allow a third of the spare memory, because saved records sit in a buffer that doubles, and are
+  // then copied into a chunk.
   const savedMaxBytes = options.spareBytes && options.spareBytes() / 3
   const tree = new TreeWriter(database, { chunkBytes, isStill, savedMaxBytes })
   const ofNow = isStill === true ? trailerOf(options) : undefined
@@ -212,7 +223,10 @@ export function snapshotSource(
   return unpacked(fileSource(disk, file.path), file.method, compression)
 }
 
-/** The same for a reader that is done with a chunk when it asks for the next one. */
+/**
+ * Like `snapshotSource`, but reuses its buffer, so each chunk is valid only until the next one is
+ * read.
+ */
 export function borrowedSnapshotSource(
   disk: Disk,
   compression: Compression,
@@ -248,7 +262,9 @@ function unpacked(
   }
 }
 
-/** The uncompressed stream of a snapshot without a file name: its first byte shows the method. */
+/**
+ * Decompresses a snapshot that has no file name, using its first byte to detect the compression.
+ */
 export async function unnamedSource(
   stored: ByteSource,
   compression: Compression,

@@ -3,11 +3,15 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 
 /**
  * What went wrong with a file:
- * io: the system refused (full disk, EIO), or a directory is missing;
- * corrupt: the bytes contradict themselves; gap: transactions are missing;
- * missing: a file that must be there is not; misplaced: a file is in the wrong directory;
- * truncate: the history cannot be cut where asked; lostLog: the log's volume was replaced;
- * abandonedLog: the log exists, but the configuration no longer names its folder.
+ *
+ * - io: the system refused an operation (full disk, EIO), or a directory is missing.
+ * - corrupt: the content is inconsistent.
+ * - gap: transactions are missing.
+ * - missing: a required file doesn't exist.
+ * - misplaced: a file is in the wrong directory.
+ * - truncate: the history can't be cut at the requested point.
+ * - lostLog: the log's volume was replaced.
+ * - abandonedLog: the log exists, but the configuration no longer names its folder.
  */
 type StorageErrorKind =
   | 'io'
@@ -22,8 +26,8 @@ type StorageErrorKind =
 export const LOST_LOG_PAGE = 'docs/troubleshooting/startup.md#the-transaction-log-is-missing'
 
 /**
- * The disk is damaged or an operation failed. The member must not acknowledge anything that builds
- * on the failed data.
+ * Thrown when the disk is damaged or an operation failed. The member must not acknowledge anything
+ * that builds on the failed data.
  */
 export class StorageError extends Error {
   readonly kind: StorageErrorKind
@@ -49,7 +53,10 @@ export class StorageError extends Error {
   }
 }
 
-/** What the administrator can do about files that do not load; undefined: they are not damaged. */
+/**
+ * Returns what an administrator can do about files that don't load, or undefined if the error isn't
+ * about damage.
+ */
 export function adviceFor(error: StorageError, hasOthers: boolean): string | undefined {
   const { kind, file, offset } = error
   if (kind === 'abandonedLog') {
@@ -87,7 +94,7 @@ export function adviceFor(error: StorageError, hasOthers: boolean): string | und
   )
 }
 
-/** The whole disk is full, or the user's quota is used up. */
+/** Whether an error means that the disk is full, or that the user's quota is used up. */
 export function isFull(error: unknown): boolean {
   return /ENOSPC|EDQUOT/.test(String(error))
 }

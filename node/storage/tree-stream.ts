@@ -14,19 +14,27 @@ import type { Database } from '../tree/database.ts'
 import { readSnapshotNode, writeSnapshotNode } from '../tree/snapshot-node.ts'
 import { StillScan } from '../tree/still-scan.ts'
 
-/** A chunk takes a few milliseconds: the slice of work between two turns of the event loop. */
+/**
+ * The size of a chunk. Producing one takes a few milliseconds, which is all the work between two
+ * turns of the event loop.
+ */
 const TREE_CHUNK_BYTES: number = 256 << 10
 /** Size of aclId and StatPersisted, which follow path and data. */
 const NODE_TAIL_BYTES = 68
-/** More than the incomplete record at the end of most chunks. */
+/**
+ * Spare room in the buffer, which is enough for the incomplete record at the end of most chunks.
+ */
 const BUFFER_SPARE_BYTES: number = 16 << 10
 const SLASH = 0x2f
 
 interface TreeWriterOptions {
   readonly chunkBytes?: number | undefined
-  /** Znodes as they were at construction; each one that changes meanwhile must be copied. */
+  /**
+   * If true, znodes are written as they were at construction. Each one that changes meanwhile must
+   * be copied first.
+   */
   readonly isStill?: boolean | undefined
-  /** For those copies; see `hasOverflowed`. */
+  /** The memory limit for those copies. See `hasOverflowed`. */
   readonly savedMaxBytes?: number | undefined
 }
 
@@ -43,7 +51,7 @@ export class TreeWriter {
   readonly #database: Database
   readonly #chunkBytes: number
   readonly #still: StillScan | undefined
-  /** Most trees are much smaller than a chunk. */
+  /** The buffer starts small, because most trees are much smaller than a chunk. */
   readonly #writer: Writer = new Writer(4096)
   readonly #chunks: Iterator<undefined>
   #isOpen = true
@@ -62,17 +70,22 @@ export class TreeWriter {
     database.tree.beginScan(this.#still)
   }
 
-  /** The last chunk has been made, or the writer was closed. */
+  /** True once the last chunk has been made, or the writer was closed. */
   get ended(): boolean {
     return !this.#isOpen
   }
 
-  /** The chunks no longer show one moment, because the copies would need too much memory. */
+  /**
+   * True if the copies would have needed too much memory, so that the chunks no longer show a
+   * single moment.
+   */
   get hasOverflowed(): boolean {
     return this.#still?.hasOverflowed === true
   }
 
-  /** The next bytes, null after the last. They are valid until the next call. */
+  /**
+   * Returns the next chunk, or null after the last one. The bytes are valid until the next call.
+   */
   next(): Uint8Array | null {
     if (!this.#isOpen) return null
     this.#writer.clear()
@@ -129,7 +142,9 @@ export class TreeWriter {
   }
 }
 
-/** What a parser does with the parts it finds: fill a database, or nothing. */
+/**
+ * Receives the parts that a parser finds. An implementation may fill a database, or ignore them.
+ */
 export interface TreeTarget {
   session(id: bigint, timeoutMs: number): void
   acls(reader: Reader): void
@@ -152,8 +167,8 @@ export function databaseTarget(database: Database): TreeTarget {
 type Step = 'sessionCount' | 'sessions' | 'acls' | 'nodes' | 'end'
 
 /**
- * Parses the stream as it arrives; no promise, no object per record. Throws JuteError, after which
- * parser and target are unusable.
+ * Parses the stream as it arrives, without allocating a promise or an object per record. Throws
+ * JuteError, after which parser and target are unusable.
  */
 export class TreeParser {
   readonly #target: TreeTarget
@@ -184,8 +199,8 @@ export class TreeParser {
   }
 
   /**
-   * Takes a chunk; its bytes may be reused afterwards. Returns how many of them belong to the
-   * stream: fewer than all only when done.
+   * Parses a chunk, which the caller may reuse afterwards. Returns how many of its bytes belong to
+   * the stream, which is all of them unless the stream has ended.
    */
   push(chunk: Uint8Array): number {
     invariant(!this.done, 'bytes are pushed into a parser that has ended')
@@ -203,7 +218,8 @@ export class TreeParser {
   }
 
   /**
-   * Returns false while a long value is incomplete: joining its pieces each time would take long.
+   * Adds a chunk. Returns false while a long value is still incomplete, because joining its pieces
+   * each time would be slow.
    */
   #append(chunk: Uint8Array): boolean {
     const left = this.#bytes.length - this.#position
@@ -232,7 +248,10 @@ export class TreeParser {
     return true
   }
 
-  /** A new array for each chunk would cost the kernel as many fresh pages as the whole tree. */
+  /**
+   * Returns a reused buffer. A new array for each chunk would make the kernel supply as many fresh
+   * pages as the whole tree has.
+   */
   #bufferFor(length: number): Uint8Array {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)
     return this.#buffer.subarray(0, length)
@@ -362,7 +381,7 @@ class AclWalk {
   }
 }
 
-/** The length of a string or a buffer; -1 is null. */
+/** Validates the length of a string or buffer, where -1 means null. */
 function checkedLength(length: number, maxField: number): number {
   if (length < -1 || length > maxField) throw new JuteError(`unreasonable length ${length}`)
   return length

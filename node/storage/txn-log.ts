@@ -17,10 +17,10 @@ import { StorageError } from './storage-error.ts'
 export const LOG_MAGIC = 0x5a4b4c47
 const LOG_VERSION = 2
 export const LOG_HEADER_BYTES = 16
-/** long checksum, int length. */
+/** The size of a record's head: `long checksum, int length`. */
 export const RECORD_HEAD_BYTES = 12
 const RECORD_END = 0x42
-/** Size of TxnHeader: no entry is shorter. */
+/** The size of a TxnHeader, which is the minimum size of an entry. */
 export const ENTRY_MIN_BYTES = 32
 /** Offset of the zxid in a TxnHeader, after clientId and cxid. */
 const ENTRY_ZXID_OFFSET = 12
@@ -60,7 +60,7 @@ export interface LogRecord {
   readonly offset: number
 }
 
-/** Magic and version. */
+/** The magic number and the version, with which every log file begins. */
 const HEADER: readonly number[] = [0x5a, 0x4b, 0x4c, 0x47, 0, 0, 0, LOG_VERSION]
 
 /** Returns false to stop the scan. */
@@ -69,19 +69,26 @@ export type RecordVisitor = (record: LogRecord) => boolean
 interface ScanOptions {
   readonly disk: Disk
   readonly dir: string
-  /** Earlier records are skipped; files that cannot hold a record from here on are not opened. */
+  /** The first zxid to visit. Files that can only hold earlier records aren't opened. */
   readonly from: Zxid
   readonly visit: RecordVisitor
-  /** Records below `from` are visited too, if they are in the first file that is opened. */
+  /**
+   * If true, records below `from` are visited too, if they are in the first file that is opened.
+   */
   readonly showsEarlier?: boolean
-  /** Takes the records whose checksum is wrong. Absent: such a record is an error. */
+  /**
+   * Receives the records with a wrong checksum. Without this callback, such a record is an error.
+   */
   readonly visitDamaged?: RecordVisitor
   readonly chunkBytes?: number
 }
 
 interface ScanResult {
   readonly stopped: boolean
-  /** The last file, if even its header is incomplete: nothing in it can have been acked. */
+  /**
+   * The last file, if even its header is incomplete. Nothing in such a file can have been
+   * acknowledged.
+   */
   readonly emptyLastFile: StorageFile | null
   /** Position of an incomplete last record that was skipped, if any. */
   readonly torn: { readonly file: StorageFile; readonly offset: number } | null
@@ -124,7 +131,9 @@ export class LogScan {
     return { stopped: false, emptyLastFile: null, torn: this.#torn }
   }
 
-  /** Lists the files again: a log that is being written may have a new one. */
+  /**
+   * Opens the next file. It lists the directory again, because a running member may have added one.
+   */
   async #nextFile(): Promise<FileScan | undefined> {
     const { disk, dir, from } = this.#options
     const all = await listLogs(disk, dir)
@@ -137,7 +146,10 @@ export class LogScan {
   }
 }
 
-/** Every file named `from` or later and the newest one before it. `files` are oldest first. */
+/**
+ * Returns the files that start at `from` or later, and the newest one before them. `files` must be
+ * sorted oldest first.
+ */
 export function filesFrom(files: readonly StorageFile[], from: Zxid): StorageFile[] {
   const newest = files.findLast(file => file.zxid <= from)
   return newest === undefined ? [...files] : files.filter(file => file.zxid >= newest.zxid)
@@ -158,7 +170,7 @@ export class FileScan {
   #isOpen = false
   #size = 0
   #window: Uint8Array = new Uint8Array(0)
-  /** Buffer for one window after the other. */
+  /** The buffer that all windows reuse. */
   #buffer: Uint8Array = new Uint8Array(0)
   #view: DataView = new DataView(this.#window.buffer)
   /** Offset in the file of the window's first byte. */
@@ -197,7 +209,7 @@ export class FileScan {
     return this.#records()
   }
 
-  /** Some bytes of the header are there, and the others are zeros. */
+  /** Whether the header was only partly written, with zeros in place of the remaining bytes. */
   #isHeaderTorn(): boolean {
     const bytes = this.#window
     const isWhole = HEADER.every((byte, i) => bytes[i] === byte)
@@ -222,7 +234,10 @@ export class FileScan {
     }
   }
 
-  /** Checks the record in the window and shows it; false when the visitor stops. */
+  /**
+   * Checks the record in the window and passes it to the visitor. Returns false if the visitor
+   * stops the scan.
+   */
   #take(at: number, length: number): boolean {
     const start = at - this.#base + RECORD_HEAD_BYTES
     const end = start + length
@@ -245,9 +260,9 @@ export class FileScan {
   }
 
   /**
-   * Either a record that a crash left incomplete, or a complete one with a damaged length, after
-   * which everything would be lost. The checksum tells them apart: in the second case it fits a
-   * shorter entry that its end byte follows.
+   * Handles a record that doesn't end where it should. Either a crash left it incomplete, or it is
+   * complete but its length is damaged, in which case everything after it would be lost. In the
+   * second case, the checksum matches a shorter entry that is followed by an end byte.
    */
   async #tornRecord(at: number, limit: number): Promise<FileEnd> {
     if (!this.#holds(at, limit - at)) await this.#load(at, limit - at)
@@ -300,7 +315,10 @@ export class FileScan {
   }
 }
 
-/** Four bytes at a time: most of what a start reads is the padding of logs. */
+/**
+ * Whether all remaining bytes are zero. It checks four at a time, because most of what a start
+ * reads is the padding of logs.
+ */
 function areZeros(bytes: Uint8Array, start: number): boolean {
   let at = start
   for (; at < bytes.length && ((bytes.byteOffset + at) & 3) !== 0; at++) {
@@ -310,7 +328,7 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
   if (at >= bytes.length) return true
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
-  // The long loop comes last: code behind it would deoptimise every call.
+  // The long loop comes last: code after it would deoptimise every call.
   for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   return true
 }

@@ -5,10 +5,13 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, readAcl, writeAcl } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 
-/** The open ACL (world:anyone, everything) has no entry: disk.md "Snapshot layout". */
+/**
+ * The id of the open ACL (world:anyone with all permissions), which has no entry in the table
+ * (disk.md "Snapshot layout").
+ */
 export const OPEN_ACL_ID = -1
 
-/** What the objects of a list, and those of each of its entries, need on the heap. */
+/** The heap memory for the objects of a list, and for those of each entry. */
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
 /** A list with a longer key isn't remembered, because no budget would count its memory. */
@@ -30,7 +33,8 @@ export function writeAclEntry(writer: Writer, { id, list }: AclEntry): void {
 }
 
 /**
- * Interned ACL lists: znodes carry a small id. Ids are local to this member and to a snapshot.
+ * Stores each distinct ACL once, so that a znode only needs a small id. Ids are local to this
+ * member and to a snapshot.
  */
 export class AclTable {
   readonly #byId = new Map<number, Entry>()
@@ -40,7 +44,10 @@ export class AclTable {
   /** The lists of the loaded snapshot have lower ids than this. */
   #storedBelowId = 0
   #footprintBytes = 0
-  /** While a snapshot is loaded, a list without users may belong to a znode that comes later. */
+  /**
+   * True while a snapshot is being loaded. An unused list may then still belong to a znode that
+   * comes later.
+   */
   #isLoading = false
 
   get size(): number {
@@ -65,7 +72,7 @@ export class AclTable {
     return entry === undefined ? 0 : footprintOf(entry) / Math.max(1, entry.users)
   }
 
-  /** The id of a list, which gains a user. */
+  /** Returns the id of a list, and counts one more znode that uses it. */
   acquire(list: readonly Acl[]): number {
     if (isOpen(list)) return OPEN_ACL_ID
     if (list.length === 0) return this.acquire(LOST_ACL)
@@ -131,13 +138,16 @@ export class AclTable {
     this.#storedBelowId = this.#nextId
   }
 
-  /** After a load: drops the lists that no znode uses. */
+  /** Drops the lists that no znode uses, once a snapshot has been loaded. */
   dropUnused(): void {
     this.#isLoading = false
     for (const entry of this.#byId.values()) if (entry.users === 0) this.#drop(entry)
   }
 
-  /** Consecutive creates with the same ACL bring the same object, whose key is built only once. */
+  /**
+   * Returns the key of a list. Consecutive creates with the same ACL pass the same object, so its
+   * key is built only once.
+   */
   #keyOf(list: readonly Acl[]): string {
     if (this.#last?.list === list) return this.#last.key
     const key = keyOf(list)
@@ -160,8 +170,8 @@ export class AclTable {
 }
 
 /**
- * The text is there twice: in the list and in its key. All counts double, because Node.js gives the
- * heap only half of the memory.
+ * Estimates the memory of a list. Its text is stored twice, in the list and in the key. The total
+ * is then doubled, because Node.js gives the heap only half of the memory.
  */
 function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)
@@ -179,9 +189,12 @@ function isOpen(list: readonly Acl[]): boolean {
   )
 }
 
-/** Each part follows its length, so that different lists never share a key. */
+/**
+ * Builds the key of a list. Each part is preceded by its length, so different lists never share a
+ * key.
+ */
 function keyOf(list: readonly Acl[]): string {
-  // A concatenation would keep its parts in memory, which need many times as much.
+  // Use `join`, because a concatenation would keep all its parts, which need many times the memory.
   return list
     .map(({ perms, id }) => `${perms} ${id.scheme.length} ${id.scheme} ${id.id.length} ${id.id} `)
     .join('')

@@ -14,7 +14,10 @@ export interface Records {
   readonly slabs: Slabs
 }
 
-/** The memory per child beside its name: its id, its size, and its part of the noted changes. */
+/**
+ * The memory per child in addition to its name: its id, its size, and its part of the noted
+ * changes.
+ */
 export const CHILD_BYTES = 16
 /** Arrays are allocated this much larger, so that most new children fit in. */
 const GROWTH: number = 9 / 8
@@ -72,7 +75,7 @@ export class ChildList {
     this.#added.add(id)
   }
 
-  /** Call this while the child still has its record. */
+  /** Notes that a child is removed. Call this while the child still has its record. */
   remove(id: number): void {
     this.#sizeBytes -= this.#sizeOf(id)
     if (this.#added?.delete(id) !== true) (this.#removed ??= new Set()).add(id)

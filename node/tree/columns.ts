@@ -9,14 +9,14 @@ export const Field = {
   pathRef: 0,
   pathLength: 1,
   dataRef: 2,
-  /** -1 for null data. */
+  /** The length of the data, or -1 for null. */
   dataLength: 3,
   parent: 4,
   firstChild: 5,
   next: 6,
   /**
-   * A first child has no previous sibling. Its word holds the number of znodes below it and its
-   * siblings instead, negated.
+   * The previous sibling. A first child has none, so this word instead holds the negated number of
+   * znodes below it and its siblings.
    */
   previous: 7,
   aclId: 8,
@@ -42,7 +42,7 @@ export const ZNODE_WORDS = 26
 const PAGE_BITS = 12
 const PAGE_RECORDS = 1 << PAGE_BITS
 const PAGE_MASK = PAGE_RECORDS - 1
-/** Free records up to this size are not worth any work. */
+/** Free records aren't worth compacting until they take more memory than this. */
 const SPARE_BYTES: number = 2 << 20
 const MOVES_PER_STEP = 64
 
@@ -55,8 +55,8 @@ const NEXT_FREE = 0
 const NO_PAGE: Int32Array = new Int32Array(0)
 
 /**
- * Records of one size. A new record goes to the lowest page with space, so that the highest pages
- * become empty when the number of records falls.
+ * Stores records of a fixed size. A new record goes to the lowest page with space, so that the
+ * highest pages become empty when the number of records falls.
  */
 export class Columns {
   readonly #words: number
@@ -65,7 +65,7 @@ export class Columns {
   readonly #used: number[] = []
   readonly #touched: number[] = []
   readonly #firstFree: number[] = []
-  /** All lower pages are full. */
+  /** The lowest page that may have space. All pages below it are full. */
   #lowestWithSpace = 0
   #count = 0
   #touchedCount = 0
@@ -92,7 +92,7 @@ export class Columns {
     return this.#touchedCount * this.#words * 4
   }
 
-  /** All ids are below this. */
+  /** An upper bound for all ids. */
   get idLimit(): number {
     return this.#pages.length * PAGE_RECORDS
   }
@@ -101,18 +101,18 @@ export class Columns {
     return this.#scans > 0
   }
 
-  /** Whether `compact` has something to gain, and may run. */
+  /** Whether `compact` would free enough memory, and may run now. */
   get isSparse(): boolean {
     const { usedBytes } = this
     return this.reservedBytes - usedBytes > SPARE_BYTES + usedBytes / 8 && this.#scans === 0
   }
 
-  /** Whether `dropEmptyPages` has something to gain. */
+  /** Whether `dropEmptyPages` would free any memory. */
   get hasEmptyPages(): boolean {
     return this.#emptyPages * PAGE_RECORDS * this.#words * 4 > SPARE_BYTES
   }
 
-  /** A record with every word zero. */
+  /** Allocates a record with all words set to zero. */
   allocate(): number {
     const page = this.#pageWithSpace()
     if ((this.#pages[page] ?? NO_PAGE) === NO_PAGE) this.#open(page)
@@ -136,12 +136,12 @@ export class Columns {
     else this.#release(id)
   }
 
-  /** For the cursor of a scan. */
+  /** Whether a record has been freed, which a scan must check for its cursor. */
   isFree(id: number): boolean {
     return this.get(id, Field.parent) === FREE
   }
 
-  /** Whether any id, however old, is that of a record in use. */
+  /** Whether an id belongs to a record that is in use. It is safe to pass an outdated id. */
   has(id: number): boolean {
     return (id & PAGE_MASK) < (this.#touched[id >>> PAGE_BITS] ?? 0) && !this.isFree(id)
   }
@@ -174,7 +174,10 @@ export class Columns {
     this.#pages[id >>> PAGE_BITS]![(id & PAGE_MASK) * this.#words + field] = value
   }
 
-  /** The page that holds a record; its first word is at `base(id)`. For loops over many fields. */
+  /**
+   * The page that holds a record; its first word is at `base(id)`. It speeds up loops that read
+   * many fields.
+   */
   page(id: number): Int32Array {
     return this.#pages[id >>> PAGE_BITS]!
   }
@@ -196,7 +199,7 @@ export class Columns {
 
   /**
    * Empties the highest pages into the gaps of the lowest, in steps. `relocate` may `move` the
-   * record, and must then correct all references to it. A scan that begins ends the work.
+   * record, and must then correct all references to it. The work stops as soon as a scan begins.
    */
   *compact(relocate: (id: number) => void): Generator<undefined> {
     if (!this.isSparse) return
@@ -271,7 +274,7 @@ export class Marks {
     this.#bytes[id] = 1
   }
 
-  /** Only for a znode that has a mark. */
+  /** Removes the mark of a znode, which must have one. */
   remove(id: number): void {
     this.#bytes[id] = 0
   }

@@ -7,8 +7,9 @@ const STEP_BYTES: number = 64 << 10
 const RECORD_BYTES = 16
 
 /**
- * Blocks do not know their records, so all records are read. `refFields` are the words with
- * references; the length follows each of them. The records may change between two steps.
+ * Moves the blocks of sparse slabs, in steps. Blocks don't point back to their records, so all
+ * records are read. `refFields` are the words with references; the length follows each of them. The
+ * records may change between two steps.
  */
 export function* compactSlabs(
   slabs: Slabs,

@@ -5,34 +5,40 @@ import { Field } from './columns.ts'
 import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import type { Database } from './database.ts'
 
-/** Trees of different ensembles already differ in the first znodes that clients created. */
+/**
+ * How many znodes are compared. Trees of different ensembles already differ in the first znodes
+ * that clients created.
+ */
 const SAMPLE_COUNT = 1000
 
 /**
- * `behind`: the trees have a common past, but a znode lacks a committed change of the former tree.
- * `unclear`: only transactions of the former tree that may be void could explain the difference.
- * `unrelated`: the trees do not contradict each other, but they have nothing in common.
+ * Whether a tree continues the former one, with three cases between yes and no:
+ *
+ * - behind: the trees have a common past, but a znode lacks a committed change of the former tree.
+ * - unclear: the difference could be explained by uncommitted transactions of the former tree.
+ * - unrelated: the trees don't contradict each other, but have nothing in common.
  */
 export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
 
 /**
- * Whether a tree that arrives can be a later state of the former one. It needs the former tree only
- * in its constructor, when the first znodes of the other have arrived.
+ * Decides whether an arriving tree can be a later state of the former one. It needs the former tree
+ * only in its constructor, when the first znodes of the other have arrived.
  */
 export class Comparison {
   readonly next: Database
   readonly #ofOldZnodes: Continuation
   readonly #committed: bigint
   readonly #newest: readonly Witness[]
-  /** The children of the former root, sorted: their marks and their creations. */
+  /** The fingerprints and the creation zxids of the former root's children. */
   readonly #marks: BigInt64Array
   readonly #czxids: BigInt64Array
   readonly #hasPersistent: boolean
 
   /**
-   * Transactions after `committed` may be void. Without that record, an old znode that differs is
-   * proof unless it may just have been deleted. The root's count is none: it would also differ after
-   * a single void creation. Only a thorough comparison, which reads all of `former`, finds `behind`.
+   * Transactions after `committed` may be uncommitted. If `committed` is unknown, an old znode that
+   * differs proves a different history, unless it may just have been deleted. The root's child
+   * count proves nothing, because a single uncommitted create would change it. Only a thorough
+   * comparison, which reads all of `former`, can return `behind`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
@@ -46,7 +52,7 @@ export class Comparison {
     this.#hasPersistent = ids.some(id => tree.owner(id) === 0n)
   }
 
-  /** Call this when `next` is complete. */
+  /** Returns the verdict. Call this when `next` is complete. */
   result(): Continuation {
     const result = this.#ofOldZnodes === 'yes' ? this.#compareRoots() : this.#ofOldZnodes
     const isBehind = this.#newest.some(witness => lacks(this.next.tree, witness))
@@ -54,8 +60,9 @@ export class Comparison {
   }
 
   /**
-   * A foreign tree of a later epoch may have no old znode at all. As a later state it must have
-   * deleted every former top-level znode, and its root must have counted their creations.
+   * Compares the top-level znodes, because a foreign tree of a later epoch may have no old znode at
+   * all. If it really were a later state, it would have deleted every former top-level znode, and
+   * its root would have counted their creation.
    */
   #compareRoots(): Continuation {
     const { tree, lastZxid } = this.next
@@ -75,8 +82,8 @@ export class Comparison {
 }
 
 /**
- * Each znode that is older than the end of `former` must exist there, created by the same
- * transaction at the same time. Only the first znodes are compared.
+ * Checks the first znodes of `next`. Each one that is older than the end of `former` must exist
+ * there, created by the same transaction at the same time.
  */
 function compareOldZnodes(
   next: Database,
@@ -107,7 +114,10 @@ function compareOldZnodes(
   return result
 }
 
-/** The paths of a deep chain of ancestors may be as large as the tree. */
+/**
+ * The length limit for the ancestors that are compared, because the paths of a deep chain can be as
+ * large as the whole tree.
+ */
 const ANCESTOR_PATH_MAX = 2048
 
 /** A znode as the former tree has it. */
@@ -117,8 +127,8 @@ interface Witness {
 }
 
 /**
- * The znode of a client that has the newest committed change, with its ancestors. A history that
- * has parted from this one lacks the newest changes.
+ * Returns the client znode with the newest committed change, and its ancestors. A history that has
+ * diverged from this one lacks the newest changes.
  */
 function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
   const changedAt = (id: number): bigint => {
@@ -141,7 +151,10 @@ function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
     .map(id => ({ path: tree.path(id), stat: tree.stat(id) }))
 }
 
-/** Within one history the zxids and versions of a znode only grow. */
+/**
+ * Whether the tree has an older version of this znode. Within one history, a znode's zxids and
+ * versions only grow.
+ */
 function lacks(tree: DataTree, { path, stat: former }: Witness): boolean {
   const id = tree.find(path)
   if (id === NOT_FOUND) return false
@@ -163,7 +176,10 @@ function isInLastEpoch({ lastZxid }: Database, at: Zxid): boolean {
   return epochOf(at) === epochOf(lastZxid)
 }
 
-/** `cversion` counts creations. The root has /zookeeper without one. */
+/**
+ * Whether a child of this znode was ever deleted. `cversion` counts the created children, except
+ * for /zookeeper below the root.
+ */
 function hasLostChild(tree: DataTree, id: number): boolean {
   const created = tree.columns.get(id, Field.cversion) + (id === ROOT ? 1 : 0)
   return created > tree.childCount(id)
@@ -178,7 +194,10 @@ function topLevel(tree: DataTree): readonly number[] {
   return ids
 }
 
-/** Path and creation of a znode in 64 bits. `hasher` makes the marks of two trees comparable. */
+/**
+ * Returns a 64-bit fingerprint of a znode's path and creation. Fingerprints of two trees are
+ * comparable if both use the same `hasher`.
+ */
 function markOf(tree: DataTree, id: number, hasher: DataTree): bigint {
   return tree.long(id, Field.czxid) ^ (BigInt(hasher.pathHash(id, tree)) << 32n)
 }

@@ -17,18 +17,18 @@ import { NOT_FOUND, type OnMoved, ROOT, Znodes } from './znodes.ts'
 export { NOT_FOUND, ROOT }
 
 export interface TreeOptions extends OwnerRules {
-  /** zookeeper.digest.enabled */
+  /** The setting zookeeper.digest.enabled. */
   readonly digestEnabled: boolean
-  /** Drawn once per process. */
+  /** The seed for hashing paths, which is chosen at random once per process. */
   readonly hashSeed: number
-  /** Computes the CRC of long values; absent: our own code does. */
+  /** A fast CRC for long values. Without it, our own implementation is used. */
   readonly crc32?: Crc32 | undefined
 }
 
-/** Is notified of each change of a znode. */
+/** An observer that is notified of each change to a znode. */
 interface ChangeWitness {
   created(id: number): void
-  /** Before its value, its Stat or its ACL changes, and before it is deleted. */
+  /** Called before a znode's value, Stat or ACL changes, and before it is deleted. */
   before(id: number): void
 }
 
@@ -66,7 +66,7 @@ export class DataTree extends Znodes {
     this.columns.set(config, Field.aversion, -1)
   }
 
-  /** Unsigned 64 bits. */
+  /** The digest of the tree, as an unsigned 64-bit number. */
   get digest(): bigint {
     return this.digests.sum.value
   }
@@ -88,7 +88,10 @@ export class DataTree extends Znodes {
     return ownerKind(columns.get(id, Field.owner), columns.get(id, Field.owner + 1), this.options)
   }
 
-  /** Session id, or the marker of a container or TTL znode; 0 for a persistent one. */
+  /**
+   * The stored owner of a znode. It is a session id, the marker of a container or TTL znode, or 0
+   * for a persistent znode.
+   */
   owner(id: number): bigint {
     return this.long(id, Field.owner)
   }
@@ -124,8 +127,8 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * Creates a znode under `parent`, which must fit its path. The owner is given as two words. The
-   * caller updates the parent's cversion and pzxid (`raiseCversion`).
+   * Creates a znode under `parent`, which must be the parent of its path. The owner is given as two
+   * words. The caller updates the parent's cversion and pzxid (`raiseCversion`).
    */
   create(
     parent: number,
@@ -158,7 +161,7 @@ export class DataTree extends Znodes {
     else this.setRange(id, viewOf(data), 0, data.length, version)
   }
 
-  /** As `setData`, with a range of bytes as the value; a length of -1 is null. */
+  /** Like `setData`, but takes the value as a range of bytes. A length of -1 means null. */
   setRange(id: number, view: DataView, start: number, length: number, version: number): void {
     this.#witness?.before(id)
     this.storeRange(id, view, start, length)
@@ -169,7 +172,7 @@ export class DataTree extends Znodes {
     this.digests.changed(id)
   }
 
-  /** Replaces a value without a change of the Stat, for quota statistics (client.md "Quotas"). */
+  /** Replaces a value without changing the Stat, for quota statistics (client.md "Quotas"). */
   replaceData(id: number, data: Uint8Array | null): void {
     this.#witness?.before(id)
     this.#storeData(id, data)
@@ -193,10 +196,7 @@ export class DataTree extends Znodes {
     this.acls.release(before)
   }
 
-  /**
-   * After the creation of a child: raises the count of creations, and pzxid with it. Never lowers
-   * it.
-   */
+  /** Raises a parent's count of created children, and its pzxid. Neither is ever lowered. */
   raiseCversion(id: number, cversion: number): void {
     const { columns } = this
     if (cversion <= columns.get(id, Field.cversion)) return
@@ -206,7 +206,7 @@ export class DataTree extends Znodes {
     this.digests.changed(id)
   }
 
-  /** After the deletion of a child: raises pzxid, and never lowers it. */
+  /** Raises a parent's pzxid after a child was deleted. It is never lowered. */
   raisePzxid(id: number): void {
     const high = this.columns.get(id, Field.pzxid)
     const low = this.columns.get(id, Field.pzxid + 1) >>> 0
@@ -239,7 +239,7 @@ export class DataTree extends Znodes {
     return ROOT
   }
 
-  /** `witness`: the one that was given to `beginScan`, if any. */
+  /** Ends a scan. Pass the same `witness` that was given to `beginScan`. */
   endScan(witness?: ChangeWitness): void {
     if (witness !== undefined) this.#witness = undefined
     this.columns.endScan()
@@ -257,7 +257,8 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * After the last record: drops unused ACL lists, registers quotas and counts their usage again.
+   * Finishes loading a snapshot. It drops unused ACL lists, registers the quotas and recounts their
+   * usage.
    */
   finishLoad(): void {
     this.acls.dropUnused()
@@ -294,7 +295,7 @@ export class DataTree extends Znodes {
   }
 
   protected override relocate(id: number, onMoved: OnMoved): number {
-    // The digest must not wait under the old id.
+    // Compute a pending digest now, because it is queued under the old id.
     this.digests.of(id)
     const newId = super.relocate(id, onMoved)
     this.#listOf(newId)?.replace(id, newId)
@@ -321,7 +322,8 @@ export class DataTree extends Znodes {
     storedAclId: number,
     words: Int32Array,
   ): void {
-    // Before the old list is released: if both are the same list, it must not be dropped.
+    // Acquire the new list before releasing the old one, so that it isn't dropped if both are the
+    // same.
     const aclId = this.acls.acquireStored(storedAclId)
     const hash = this.hashOf(view, pathStart, pathLength)
     let id = this.findHashed(hash, view, pathStart, pathLength)

@@ -31,17 +31,20 @@ import type { OnMoved } from './znodes.ts'
  */
 export type Applied = (body: SingleTxn, node: number, err: ErrorCode) => void
 
-/** What a snapshot and a log restore: the tree, the sessions and the last zxid of both. */
+/** The state that snapshots and logs store: the tree, the sessions and the last zxid. */
 export class Database {
   readonly tree: DataTree
   /** Global sessions and their time-outs in milliseconds. */
   readonly sessions: Map<SessionId, number> = new Map()
   readonly watches: Watches
   lastZxid: Zxid = zxid(0n)
-  /** The newest transaction that a client's change of a znode made; undefined: none was applied. */
+  /**
+   * The newest transaction in which a client changed a znode, or undefined if none has been
+   * applied.
+   */
   #writeZxid: Zxid | undefined = undefined
   #writeMs = 0
-  /** In a stand-in: the number of znodes in the tree that it stands for. */
+  /** Set only in a stand-in database, to the number of znodes in the tree that it represents. */
   #standsFor: number | undefined = undefined
   readonly #path = new EncodedPath()
   readonly #parentPath = new EncodedPath()
@@ -53,7 +56,7 @@ export class Database {
     this.watches = new Watches(options.hashSeed)
   }
 
-  /** Znodes that clients have created. */
+  /** The number of znodes that clients have created. */
   get znodeCount(): number {
     return this.#standsFor ?? Math.max(0, this.tree.nodeCount - SYSTEM_ZNODES)
   }
@@ -63,8 +66,8 @@ export class Database {
   }
 
   /**
-   * An empty database that reports what this one holds, while another tree is built in the same
-   * memory. It must never be changed, served or written to disk.
+   * Returns an empty database that reports this one's figures, for use while another tree is built
+   * in the freed memory. It must never be changed, served or written to disk.
    */
   standIn(): Database {
     const standIn = new Database(this.tree.options)
@@ -102,8 +105,8 @@ export class Database {
   }
 
   /**
-   * Applies a transaction, which is the only way to change anything. Returns why the tree did not
-   * fit an operation, as in a replay over a fuzzy snapshot, or `ok`.
+   * Applies a transaction, which is the only way to change anything. Returns `ok`, or the reason
+   * why an operation didn't match the tree, which can happen in a replay over a fuzzy snapshot.
    */
   apply(txn: Txn, applied?: Applied): ErrorCode {
     if (this.#standsFor !== undefined) failInvariant('a stand-in is never changed')
@@ -181,7 +184,7 @@ export class Database {
     const slash = parentLength(view, pathStart, pathLength)
     const parent = slash < 0 ? NOT_FOUND : tree.findBytes(view, pathStart, slash)
     if (parent === NOT_FOUND) {
-      // Replay: the parent is deleted later in the log.
+      // During a replay, the parent may be missing because it is deleted later in the log.
       return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
     const cversion =
@@ -215,7 +218,7 @@ export class Database {
     const encoded = this.#path.of(path)
     const node = tree.find(encoded)
     if (node === NOT_FOUND || node === ROOT) {
-      // Replay: the znode is deleted already, but the parent may have an earlier state.
+      // During a replay, the znode may already be gone while its parent still has an earlier state.
       const parent = tree.find(this.#parentOf(encoded))
       if (parent !== NOT_FOUND) tree.raisePzxid(parent)
       return ErrorCode.noNode
@@ -226,7 +229,7 @@ export class Database {
     // deleted with its parent, and the log creates it again where it belongs.
     if (tree.childCount(node) > 0) {
       for (const name of tree.childNames(node)) this.#deleteNode(txn, `${path}/${name}`)
-      // The children's paths have overwritten the encoded one.
+      // Encode the path again, because deleting the children has overwritten the buffer.
       encoded.of(path)
     }
     const parent = tree.parent(node)
@@ -273,7 +276,8 @@ export class Database {
     const { tree } = this
     this.sessions.delete(txn.clientId)
     for (const path of body.paths ?? []) this.#deleteNode(txn, path)
-    // What the session still owns: some logs have no list, and replay starts from fuzzy snapshots.
+    // Also delete whatever the session still owns. Some logs have no list of paths, and a replay
+    // starts from a fuzzy snapshot.
     const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
     for (const path of rest) this.#deleteNode(txn, path)
   }
@@ -289,7 +293,7 @@ function report(
   return err
 }
 
-/** The root is '' in transactions and '/' to clients. */
+/** Converts a path for clients, who know the root as '/'. In transactions it is ''. */
 function clientPath(path: EncodedPath): AnyPath {
   return path.length === 0 ? '/' : path
 }

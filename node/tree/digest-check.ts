@@ -9,7 +9,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn, type TxnDigest } from '../../lib/wire/records/txn.ts'
 import type { Database } from './database.ts'
 
-/** A tree at a zxid. Without a digest it is only known that the tree is exact there. */
+/** A zxid at which the tree is exact, with the tree's digest if that is known. */
 export interface ExactPoint {
   readonly zxid: Zxid
   readonly treeDigest: bigint | null
@@ -30,15 +30,18 @@ export class DigestCheck {
    * then.
    */
   #awaited: ExactPoint | null
-  /** It is unknown from which zxid on the tree is exact: the first matching digest shows it. */
+  /** True if it is unknown when the tree becomes exact. The first matching digest then shows it. */
   #isFuzzy: boolean
-  /** The leader's digest after the newest transaction; null: already compared, or there is none. */
+  /**
+   * The leader's digest after the newest transaction. It is null if there is none, or it was
+   * already compared.
+   */
   #expected: TxnDigest | null = null
   #uncompared = 0
 
   /**
-   * `point`: of the snapshot that was loaded; null: the tree is exact already. A SNAP has zxid 0:
-   * its tree already shows some of the transactions that follow it.
+   * `point` comes from the loaded snapshot, and is null if the tree is already exact. For a SNAP
+   * its zxid is 0, because that tree already shows some of the transactions that follow it.
    */
   constructor(database: Database, point: ExactPoint | null, log: Log) {
     this.#isFuzzy = point?.zxid === 0n && database.lastZxid > 0n
@@ -50,8 +53,9 @@ export class DigestCheck {
   }
 
   /**
-   * Call this right after the database has applied `txn`. False: the leader had another tree. A
-   * difference may be noticed later, with one of the next transactions or by `compare`.
+   * Call this right after the database has applied `txn`. Returns false if the leader's tree was
+   * different. A difference may be noticed later, with one of the next transactions or by
+   * `compare`.
    */
   after({ zxid, body, digest }: Txn): boolean {
     if (!this.#enabled) return true
@@ -64,9 +68,9 @@ export class DigestCheck {
   }
 
   /**
-   * Compares the tree with the newest digest, unless that was done already. False: the leader had
-   * another tree. Call this when no more transactions are at hand: digesting the tree once for
-   * many of them is cheaper.
+   * Compares the tree with the newest digest, unless that was done already. Returns false if the
+   * leader's tree was different. Call this when no more transactions are at hand: digesting the
+   * tree once for many of them is cheaper.
    */
   compare(): boolean {
     if (this.#expected === null) return true
@@ -78,7 +82,7 @@ export class DigestCheck {
     return this.#compareWith(expected)
   }
 
-  /** The log has ended. */
+  /** Finishes the check at the end of the log. */
   end(): void {
     this.compare()
     if (!this.#enabled || this.#awaited === null) return

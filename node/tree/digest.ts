@@ -25,7 +25,7 @@ function crcTables(): Int32Array {
   return tables
 }
 
-/** Start of a CRC; feed it to `crcUpdate` and finish with `crcValue`. */
+/** The initial value of a CRC. Pass it to `crcUpdate`, and finish with `crcValue`. */
 export const CRC_START = -1
 
 export function crcUpdate(crc: number, view: DataView, start: number, end: number): number {
@@ -34,7 +34,8 @@ export function crcUpdate(crc: number, view: DataView, start: number, end: numbe
   for (; at + 8 <= end; at += 8) {
     const first = crc ^ view.getInt32(at, true)
     const second = view.getInt32(at + 4, true)
-    // What does not depend on the last step comes first, so that the steps overlap.
+    // The terms that don't depend on the previous step come first, so that the CPU can overlap the
+    // steps.
     crc =
       tables[768 + (second & 0xff)]! ^
       tables[512 + ((second >>> 8) & 0xff)]! ^
@@ -53,7 +54,7 @@ export function crcUpdate(crc: number, view: DataView, start: number, end: numbe
   return crc
 }
 
-/** As `crcUpdate`, for the four bytes of a word, high byte first. */
+/** Like `crcUpdate`, for the four bytes of a word, high byte first. */
 export function crcUpdateWord(crc: number, word: number): number {
   const tables = TABLES
   // `crcUpdate` combines four bytes low byte first; here they come in the opposite order.
@@ -65,7 +66,7 @@ export function crcUpdateWord(crc: number, word: number): number {
   )
 }
 
-/** As `crcUpdateWord`, for two words in one step of eight bytes. */
+/** Like `crcUpdateWord`, for two words in one step of eight bytes. */
 export function crcUpdateWords(crc: number, first: number, second: number): number {
   const tables = TABLES
   return (
@@ -80,7 +81,7 @@ export function crcUpdateWords(crc: number, first: number, second: number): numb
   )
 }
 
-/** Unsigned 32 bits. */
+/** Finishes a CRC, and returns it as an unsigned 32-bit number. */
 export function crcValue(crc: number): number {
   return ~crc >>> 0
 }
@@ -115,7 +116,7 @@ export class DigestSum {
     return this.#high === other.#high && this.#low === other.#low
   }
 
-  /** Unsigned 64 bits. */
+  /** The sum, as an unsigned 64-bit number. */
   get value(): bigint {
     return BigInt.asUintN(64, fromWords(this.#high, this.#low))
   }
@@ -129,14 +130,14 @@ const SYSTEM_BYTES = SYSTEM.byteLength
 
 /**
  * CRC-32 of path, value and Stat of a znode. It is 0 below /zookeeper, where members may differ
- * (quorum.md "Tree digest"). `crc32` computes long values; absent: our own code does.
+ * (quorum.md "Tree digest"). If `crc32` is given, it is used for long values.
  */
 export function nodeDigest(znodes: Znodes, id: number, crc32?: Crc32): number {
   const { columns } = znodes
   return digestWithWords(znodes, id, columns.page(id), columns.base(id) + FIRST, crc32)
 }
 
-/** As `nodeDigest`, but with the Stat that begins with the czxid at words[base]. */
+/** Like `nodeDigest`, but with the Stat that begins with the czxid at words[base]. */
 export function digestWithWords(
   { columns, slabs }: Znodes,
   id: number,
@@ -162,7 +163,7 @@ export function digestWithWords(
   return digestWords(crc, words, base)
 }
 
-/** A znode that is not in the tree yet, or has another value there. */
+/** A znode to digest that isn't in the tree yet, or has a different value there. */
 interface Undigested {
   /** The range of the path. */
   readonly view: DataView
@@ -171,7 +172,7 @@ interface Undigested {
   /** The range of the value. */
   readonly data: DataView
   readonly dataStart: number
-  /** -1 for null. */
+  /** The length of the value, or -1 for null. */
   readonly dataLength: number
   /** The words of its record from czxid to the owner begin at words[base]. */
   readonly words: Int32Array
@@ -186,7 +187,10 @@ export function pendingDigest(node: Undigested, crc32?: Crc32): number {
   return digestWords(crc, node.words, node.base)
 }
 
-/** For shorter values the call costs more than it saves. */
+/**
+ * The length from which the native CRC is used. For shorter values, the call costs more than it
+ * saves.
+ */
 const NATIVE_FROM_BYTES = 512
 
 function crcOfValue(
@@ -209,7 +213,7 @@ function digestWords(crc: number, words: Int32Array, base: number): number {
   for (let at = base; at < last; at += 2) {
     updated = crcUpdateWords(updated, words[at]!, words[at + 1]!)
   }
-  // The number of words is odd.
+  // The number of words is odd, so the last one is added separately.
   return crcValue(crcUpdateWord(updated, words[last]!))
 }
 
@@ -218,13 +222,16 @@ export function isSystem(view: DataView, start: number, length: number): boolean
   return length > SYSTEM_BYTES && isSameRange(view, start, SYSTEM, 0, SYSTEM_BYTES)
 }
 
-/** At most this many changed znodes wait, so a tree is digested while it is loaded. */
+/**
+ * The most changed znodes that may wait for their digest. So a tree is digested bit by bit while it
+ * is loaded.
+ */
 const WAITING_MAX = 1024
 
 interface DigestOptions {
-  /** zookeeper.digest.enabled: without it every sum is 0. */
+  /** The setting zookeeper.digest.enabled. If it is false, every sum is 0. */
   readonly digestEnabled: boolean
-  /** Computes the CRC of long values; absent: our own code does. */
+  /** A fast CRC for long values. Without it, our own implementation is used. */
   readonly crc32?: Crc32 | undefined
 }
 
@@ -235,7 +242,7 @@ interface DigestOptions {
 export class TreeDigest {
   readonly #znodes: Znodes
   readonly #options: DigestOptions
-  /** Does not include the znodes that wait. */
+  /** The sum, without the changed znodes that are waiting to be digested. */
   readonly #sum = new DigestSum()
   readonly #waiting = new Int32Array(WAITING_MAX)
   #count = 0
@@ -256,7 +263,7 @@ export class TreeDigest {
     return this.#sum
   }
 
-  /** A znode is new, or its value, its Stat or its owner has changed. */
+  /** Records that a znode is new, or that its value, Stat or owner has changed. */
   changed(id: number): void {
     if (this.#marks.has(id) || !this.#options.digestEnabled) return
     if (this.#count === WAITING_MAX) this.#settle()
@@ -265,7 +272,7 @@ export class TreeDigest {
     this.#sum.subtract(this.#znodes.columns.get(id, Field.digest) >>> 0)
   }
 
-  /** Call this right before a znode is unlinked. */
+  /** Removes a znode from the sum. Call this right before it is unlinked. */
   deleted(id: number): void {
     if (this.#marks.has(id)) this.#marks.remove(id)
     else this.#sum.subtract(this.#znodes.columns.get(id, Field.digest) >>> 0)
@@ -278,7 +285,7 @@ export class TreeDigest {
   }
 
   #settle(): void {
-    // V8 optimises the first long run of this loop. Code behind it would deoptimise every call.
+    // V8 optimises the first long run of this loop. Code after it would deoptimise every call.
     const count = this.#count
     this.#count = 0
     for (let i = 0; i < count; i++) {

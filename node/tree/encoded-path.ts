@@ -2,7 +2,10 @@ import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
 import { bytesIn, NO_VIEW, viewOf } from '../../lib/wire/views.ts'
 import { hashBytes } from './path-index.ts'
 
-/** Hot code passes the bytes that it already has, and other code passes a string. */
+/**
+ * A path in either form. Hot code passes the bytes that it already has, and other code passes a
+ * string.
+ */
 export type AnyPath = string | EncodedPath
 
 /**

@@ -3,7 +3,10 @@ import { invariant } from '../../lib/base/invariant.ts'
 const PAGE_BITS = 12
 const PAGE_MASK = (1 << PAGE_BITS) - 1
 
-/** Where each znode stands in its list. A znode is in at most one of the lists that share this. */
+/**
+ * The position of each znode in its IdList. A znode may be in only one of the lists that share an
+ * instance.
+ */
 export class Places {
   readonly #pages: (Int32Array | undefined)[] = []
 
@@ -48,7 +51,7 @@ export class IdList {
     if (last !== id) this.#put(last, this.#places.get(id))
   }
 
-  /** The znode has another id now. */
+  /** Updates the list after a znode has got a new id. */
   replace(id: number, newId: number): void {
     this.#put(newId, this.#places.get(id))
   }
@@ -57,7 +60,10 @@ export class IdList {
     this.#ids.length = 0
   }
 
-  /** If the list changes meanwhile, a znode may be left out. Each id is valid when it is given. */
+  /**
+   * Iterates over the ids. If the list changes meanwhile, a znode may be skipped, but each id is
+   * valid when it is yielded.
+   */
   [Symbol.iterator](): Iterator<number> {
     return this.#ids[Symbol.iterator]()
   }

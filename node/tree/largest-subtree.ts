@@ -1,4 +1,7 @@
-/** Finds the subtree that fills a tree, from samples, so that the search needs little memory. */
+/**
+ * Finds the subtree that uses most of the memory. It samples znodes, so that the search itself
+ * needs little memory.
+ */
 import { Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import { znodeBytes } from './znodes.ts'
@@ -6,16 +9,16 @@ import { znodeBytes } from './znodes.ts'
 const SAMPLES = 500
 const PATH_MAX_BYTES = 200
 const ZNODES_PER_STEP = 256
-/** A child with this part of its parent's memory is the more exact answer. */
+/** If a child has at least this share of its parent's memory, the child is reported instead. */
 const MOST = 0.8
 
 export interface Subtree {
   readonly path: string
-  /** Its part of the tree's memory, from 0 to 1. */
+  /** Its share of the tree's memory, from 0 to 1. */
   readonly part: number
 }
 
-/** Works in steps. The tree may change between two of them. */
+/** Runs the search in steps, between which the tree may change. */
 export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   const { acls, columns } = tree
   const stepBytes = tree.footprintBytes / SAMPLES
@@ -40,7 +43,7 @@ export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   return { path: path || '/', part: within.length / Math.max(1, samples.length) }
 }
 
-/** The whole names at the start of a znode's path. */
+/** Returns the first components of a znode's path, leaving out any that would be cut off. */
 function leadingNames(tree: DataTree, id: number): readonly string[] {
   const names = tree.path(id, PATH_MAX_BYTES).slice(1).split('/')
   return tree.columns.get(id, Field.pathLength) > PATH_MAX_BYTES ? names.slice(0, -1) : names

@@ -1,4 +1,7 @@
-/** Which transactions are changes that clients made to znodes. Only those make a history count. */
+/**
+ * Tells which transactions are changes that clients made to znodes. Only those make a history worth
+ * protecting.
+ */
 import { fromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
@@ -6,10 +9,13 @@ import type { TxnBody } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 
-/** The root, /zookeeper and its two children. */
+/** The number of built-in znodes: the root, /zookeeper and its two children. */
 export const SYSTEM_ZNODES = 4
 
-/** Members end sessions and remove containers by themselves, in any history. */
+/**
+ * Whether a transaction is a client's change. Ending sessions and removing containers don't count,
+ * because members do that by themselves in any history.
+ */
 export function isWrite(body: TxnBody): boolean {
   switch (body.type) {
     case OpCode.createSession:

@@ -17,13 +17,13 @@ export class Listing implements Stream {
   readonly #nameAt: number
   /** The znodes whose names are not written yet. */
   readonly #bits: Int32Array
-  /** All lower words are zero. */
+  /** The first word of `#bits` that may be non-zero. */
   #word = 0
   #leftBytes = 0
   /** Names of znodes that have gone, and the rest of a name that was cut. These are sent first. */
   readonly #copied = new ByteStream()
 
-  /** `nameAt`: where the name begins in each path. */
+  /** `nameAt` is the offset at which the name begins in each path. */
   constructor(tree: Znodes, nameAt: number) {
     this.#tree = tree
     this.#nameAt = nameAt
@@ -39,7 +39,7 @@ export class Listing implements Stream {
     return this.#bits.byteLength + this.#copied.heldBytes
   }
 
-  /** Only before the tree changes again. */
+  /** Adds a znode. All znodes must be added before the tree changes again. */
   add(id: number): void {
     this.#bits[id >>> 5]! |= 1 << id
     this.#leftBytes += 4 + this.#nameBytes(id)

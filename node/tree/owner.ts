@@ -11,16 +11,22 @@ export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]
 /** Upper word of the container marker 0x8000000000000000; the lower one is 0. */
 const CONTAINER_HIGH: number = 0x80000000 | 0
 const TTL_HIGH = 0xff000000 | 0
-/** Also covers the two bytes that tell a TTL from a session of server 255. */
+/**
+ * The mask for a TTL marker. It includes the two bytes that distinguish a TTL from a session of
+ * server 255.
+ */
 const TTL_HIGH_MASK = ~0xff
 
 /** Longest TTL: 40 bits. */
 export const TTL_MS_MAX = 0xff_ffff_ffff
 
 export interface OwnerRules {
-  /** zookeeper.extendedTypesEnabled: TTL nodes exist. */
+  /** The setting zookeeper.extendedTypesEnabled, which enables TTL znodes. */
   readonly extendedTypes: boolean
-  /** zookeeper.emulate353TTLNodes: owners written by 3.5.3 are TTLs too. */
+  /**
+   * The setting zookeeper.emulate353TTLNodes. If true, owners in the format of 3.5.3 also count as
+   * TTLs.
+   */
   readonly emulate353: boolean
 }
 
@@ -34,8 +40,8 @@ export function ownerKind(high: number, low: number, rules: OwnerRules): OwnerKi
 }
 
 /**
- * Whether an owner marks a TTL znode, even if TTLs are switched off. Two bytes are 0, which in the
- * session ids of server 255 are a part of the time.
+ * Whether an owner marks a TTL znode, even if TTLs are switched off. A marker has two zero bytes
+ * where the session ids of server 255 have part of their timestamp.
  */
 export function isTtlMarker(owner: bigint): boolean {
   return (highWord(owner) & TTL_HIGH_MASK) === TTL_HIGH

@@ -1,11 +1,11 @@
 /**
- * Finds znodes by the bytes of their path: open addressing over the hashes of paths, without a
+ * Finds znodes by the bytes of their path. It is a hash table with open addressing, without a
  * string or an object per znode. A large index has 32 segments that each grow alone, so no single
  * insertion moves many entries. A small index has only one, because connections have their own.
  */
 import { giveBack } from './give-back.ts'
 
-/** More and smaller segments would lie in the heap of the C library, which seldom shrinks. */
+/** More and smaller segments would be allocated on the C library's heap, which seldom shrinks. */
 const SEGMENT_BITS = 5
 const SEGMENTS = 1 << SEGMENT_BITS
 const SEGMENT_SHIFT = 32 - SEGMENT_BITS
@@ -14,7 +14,7 @@ const SEGMENT_START = 32
 const SPLITS_AT_WORDS: number = 32 << 10
 /** Smaller segments never shrink. */
 const SHRINKS_FROM_WORDS = 1024
-/** Every segment before its first entry. Never written. */
+/** The shared placeholder for a segment without entries. It is never written. */
 const EMPTY: Int32Array = new Int32Array(2 * SEGMENT_START)
 /** Most searches end within this distance. */
 const SEARCHED_WORDS = 14
@@ -41,9 +41,9 @@ export class PathIndex {
   }
 
   /**
-   * Searches for the first `count` hashes will follow. In a large index each of them would wait
-   * for main memory. A processor does many such loads in the time of one, if nothing else stands
-   * between them. Overwrites the hashes, because V8 omits a load whose value is not used.
+   * Prefetches the slots for the first `count` hashes. In a large index, each search would
+   * otherwise wait for main memory, but a processor can overlap many such loads if they follow each
+   * other directly. Overwrites the hashes, because V8 omits a load whose value is not used.
    */
   warm(hashes: Int32Array, count: number): void {
     for (let i = 0; i < count; i++) {
@@ -91,7 +91,7 @@ export class PathIndex {
     }
   }
 
-  /** The entry has another id now. */
+  /** Updates an entry after its znode has got a new id. */
   replace(hash: number, id: number, newId: number): void {
     const slots = this.segment(hash)
     let at = firstSlot(slots, hash)
@@ -134,7 +134,10 @@ export class PathIndex {
   }
 }
 
-/** Segments fill evenly. With equal limits, one batch of writes would resize several of them. */
+/**
+ * Gives each segment a slightly different limit. Segments fill evenly, so with equal limits one
+ * batch of writes would resize several at once.
+ */
 function staggered(segment: number): number {
   return 0.94 + (0.12 * segment) / SEGMENTS
 }

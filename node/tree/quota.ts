@@ -5,8 +5,8 @@ import { Field } from './columns.ts'
 import type { Znodes } from './znodes.ts'
 
 /**
- * Clients write these texts, and each change in the subtree reads them. The longest numbers take
- * 150 bytes.
+ * The size limit for a quota's text, because clients write it and every change in the subtree
+ * parses it. The longest valid text has 150 bytes.
  */
 const TEXT_MAX_BYTES = 1000
 
@@ -25,7 +25,10 @@ interface Size {
   bytes: number
 }
 
-/** The cache of sizes starts again above this many subtrees, or this length of their paths. */
+/**
+ * The cache of sizes is cleared when it exceeds this many subtrees, or a total length of their
+ * paths.
+ */
 const SIZES_MAX = 1000
 const SIZES_CHARACTERS_MAX = 1_000_000
 
@@ -48,12 +51,14 @@ export class Quotas {
     this.#replaceData = replaceData
   }
 
-  /** Changes need not be reported here. */
+  /** True if there is nothing to track, so that callers need not report changes. */
   get isEmpty(): boolean {
     return this.#subjects.size === 0 && this.#sizes.size === 0
   }
 
-  /** The paths of the subjects are a second copy, with up to two bytes for a character. */
+  /**
+   * The memory for the paths of the subtrees, which are copies with up to two bytes per character.
+   */
   get footprintBytes(): number {
     return 2 * this.#subjectsCharacters
   }
@@ -81,7 +86,7 @@ export class Quotas {
     return this.#read(`${QUOTA_PATH}${subject}/${STATS_NAME}`)
   }
 
-  /** A znode was created: it may define a quota, and it counts towards one. */
+  /** Handles a new znode, which may define a quota or count towards one. */
   created(path: string, dataLength: number): void {
     this.#resize(path, 1, dataLength)
     const limited = quotaSubject(path, LIMITS_NAME)
@@ -106,7 +111,10 @@ export class Quotas {
     this.#charge(path, 0, bytesDifference)
   }
 
-  /** After a load: registers every path with a limits znode, and counts its usage again. */
+  /**
+   * Runs after a snapshot has been loaded. It registers every path with a limits znode, and counts
+   * its usage again.
+   */
   rebuild(): void {
     this.#subjects.clear()
     this.#subjectsCharacters = 0
@@ -122,8 +130,8 @@ export class Quotas {
   }
 
   /**
-   * The limit that a change would exceed, by committed usage. Undefined: none. `'unreadable'`:
-   * the limits cannot be parsed.
+   * Returns the limit that a change would exceed, based on the committed usage, or undefined if
+   * there is none. Returns `'unreadable'` if the limits can't be parsed.
    */
   excess(
     subject: string,
@@ -219,7 +227,7 @@ export class Quotas {
   }
 }
 
-/** If there is a hard limit, only that one counts. */
+/** Checks one figure against its limits. If there is a hard limit, the soft one is ignored. */
 function over(
   subject: string,
   what: 'count' | 'bytes',
@@ -232,7 +240,10 @@ function over(
   return limit >= 0 && usage > limit ? { subject, what, hard, limit, usage } : undefined
 }
 
-/** Without recursion: a client can create a tree that is too deep for the stack. */
+/**
+ * Yields the znodes of a subtree. It doesn't recurse, because a client can create a tree that is
+ * too deep for the stack.
+ */
 function* subtree(znodes: Znodes, top: number): Generator<number> {
   const open = [top]
   for (let at = open.pop(); at !== undefined; at = open.pop()) {

@@ -39,14 +39,14 @@ export function writeNodeStat(tree: DataTree, out: Writer, id: number): void {
   out.length = at + STAT_BYTES
 }
 
-/** The value as a buffer, -1 for null. */
+/** Writes the value as a Jute buffer, with the length -1 for null. */
 export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
   const length = tree.columns.get(id, Field.dataLength)
   if (length <= 0) {
     out.int(length)
     return
   }
-  // Otherwise the Stat behind a long value would double the buffer.
+  // Reserve room for the Stat too, which would otherwise double the buffer after a long value.
   out.reserve(4 + length + STAT_BYTES)
   const ref = tree.columns.get(id, Field.dataRef)
   out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)
@@ -93,7 +93,7 @@ export function writeChildNames(
   return rest
 }
 
-/** As `writeChildNames`, for the paths of a session's ephemeral znodes that have this prefix. */
+/** Like `writeChildNames`, for the paths of a session's ephemeral znodes that have this prefix. */
 export function writeEphemeralPaths(
   tree: DataTree,
   out: Writer,

@@ -12,21 +12,21 @@ export const SHARED_CHILDREN_LEAST = 32
 const SHARED_VALUE_LEAST_BYTES: number = 32 << 10
 /** An entry that hasn't been read for this long is evicted. */
 export const UNUSED_MAX_MS = 120_000
-/** An eviction sorts all entries, which must not hold up clients. */
+/** The limit of entries. An eviction sorts all of them, and must not hold up clients. */
 const ENTRIES_MAX = 8192
-/** An eviction shrinks the cache to this part of its limits, so that evictions are rare. */
+/** An eviction shrinks the cache to this share of its limits, so that evictions are rare. */
 const KEPT_PART: number = 3 / 4
 /** The memory of an entry's objects. */
 const ENTRY_BYTES = 1024
 
 /**
- * The first read only reserves the memory, and the second fills it. So a client that scans more
- * data than the cache can hold causes no useless copies.
+ * A cache entry. The first read only reserves the memory, and the second fills it. So a client that
+ * scans more data than the cache can hold causes no useless copies.
  */
 interface Entry {
   readonly table: Map<number, Entry>
   readonly id: number
-  /** What the entry counts beside its `SharedBytes`. */
+  /** The memory that the entry counts for, in addition to its `SharedBytes`. */
   reservedBytes: number
   usedAtMs: number
   value: SharedBytes | undefined
@@ -113,7 +113,7 @@ export class ReplyCache {
     this.#listToUpdate(parent)?.add(id)
   }
 
-  /** The znode is about to be deleted, or to get another id. */
+  /** Called when a znode is about to be deleted or to get a new id. */
   beforeIdEnds(parent: number, id: number): void {
     this.valueChanged(id)
     if (this.#lists.size > 0) this.#evict(this.#lists.get(id))
@@ -127,7 +127,10 @@ export class ReplyCache {
     return undefined
   }
 
-  /** Siblings usually have names of similar lengths. */
+  /**
+   * Estimates the size of a child list from one child, because siblings usually have names of
+   * similar length.
+   */
   #estimate(id: number, count: number): number {
     const { columns } = this.#tree
     const child = columns.get(id, Field.firstChild) - 1
@@ -144,7 +147,10 @@ export class ReplyCache {
     this.#unfilledBytes += reservedBytes
   }
 
-  /** Call this just before an entry is filled, updated or evicted. */
+  /**
+   * Updates the memory accounted to an entry. Call this just before it is filled, updated or
+   * evicted.
+   */
   #recount(entry: Entry, reservedBytes: number): void {
     if (!isFilled(entry)) this.#unfilledBytes -= entry.reservedBytes
     this.#account.bytes += reservedBytes - entry.reservedBytes

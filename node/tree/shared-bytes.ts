@@ -10,8 +10,8 @@ export interface Account {
 }
 
 /**
- * The bytes are counted once, for as long as the cache, a queued reply or a socket uses them. Their
- * creator is the first user.
+ * Reference-counted bytes. Their memory is counted once, for as long as the cache, a queued reply
+ * or a socket uses them. Their creator is the first user.
  */
 export class SharedBytes {
   readonly bytes: Uint8Array
@@ -53,7 +53,7 @@ export class SharedBytes {
 
 /** The position of one reader in shared bytes. */
 export class SharedStream implements Stream {
-  /** The cache counts the memory, once for all readers. */
+  /** Always 0, because the cache already counts this memory once for all readers. */
   readonly heldBytes = 0
   readonly shared: SharedBytes
   #at = 0

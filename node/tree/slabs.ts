@@ -25,7 +25,10 @@ const PREVIOUS = 1
 const NEXT = 2
 const WORDS = 3
 
-/** Free blocks up to this size are not worth any work. It exceeds the current slab. */
+/**
+ * Free blocks aren't worth compacting until they take more memory than this, which is more than the
+ * current slab can have.
+ */
 const SPARE_BYTES: number = 6 << 20
 
 /** The reference of an empty block. */
@@ -51,12 +54,14 @@ export class Slabs {
   readonly #isRetired: boolean[] = []
   #retiredCount = 0
   readonly #freeSlots: number[] = []
-  /** For each size the first slab of the chain of those with free blocks, as slot + 1. */
+  /**
+   * For each size class, the first slab in the chain of slabs with free blocks, stored as slot + 1.
+   */
   readonly #slabWith = new Int32Array(CLASSES)
   /** The slab that new blocks are cut from, and the first unit not yet handed out. */
   #current = -1
   #nextUnit = 0
-  /** Units that this slab has so far. */
+  /** The current size of that slab, in units. */
   #currentUnits = 0
   #usedBytes = 0
   #freeBytes = 0
@@ -71,7 +76,7 @@ export class Slabs {
     return this.#usedBytes + this.#freeBytes
   }
 
-  /** Whether `retireSparsest` has something to gain. */
+  /** Whether `retireSparsest` would free enough memory to be worthwhile. */
   get isSparse(): boolean {
     return this.#freeBytes > SPARE_BYTES + this.#usedBytes / 6
   }
@@ -80,7 +85,7 @@ export class Slabs {
     return this.#retiredCount > 0
   }
 
-  /** A block for `length` bytes; its content is undefined. Length 0 gives NO_BLOCK. */
+  /** Allocates an uninitialised block for `length` bytes. A length of 0 gives NO_BLOCK. */
   allocate(length: number): number {
     if (length === 0) return NO_BLOCK
     const units = unitsFor(length)
@@ -97,7 +102,7 @@ export class Slabs {
     return ref
   }
 
-  /** A block with a copy of the range. */
+  /** Allocates a block, and copies the range into it. */
   store(from: DataView, start: number, length: number): number {
     const ref = this.allocate(length)
     this.write(ref, from, start, length)
@@ -210,7 +215,7 @@ export class Slabs {
     if (first === NO_BLOCK) this.#link(slot, at)
   }
 
-  /** The slab now has free blocks of this size: the next ones are taken from it. */
+  /** Puts a slab first in the chain for a size, now that it has free blocks of that size. */
   #link(slot: number, at: number): void {
     const lists = this.#lists[slot]!
     const next = this.#slabWith[at / WORDS]!
@@ -228,7 +233,7 @@ export class Slabs {
     if (next !== 0) this.#lists[next - 1]![at + PREVIOUS] = previous
   }
 
-  /** No free block of the slab is handed out any more. */
+  /** Stops handing out the free blocks of a slab. */
   #unlist(slot: number): void {
     const lists = this.#lists[slot]!
     for (let at = 0; at < lists.length; at += WORDS) {
@@ -238,7 +243,7 @@ export class Slabs {
     }
   }
 
-  /** No block of the slab is used any more. */
+  /** Handles a slab whose last used block has been freed. */
   #empty(slot: number): void {
     this.#unlist(slot)
     this.#freeBytes -= this.#touchedUnits[slot]! << UNIT_SHIFT
@@ -259,13 +264,13 @@ export class Slabs {
 
   #allocateLarge(units: number): number {
     const slot = this.#freeSlot()
-    // A large block starts behind unit 0 as well, so that no reference equals NO_BLOCK.
+    // A large block starts after unit 0 as well, so that no reference equals NO_BLOCK.
     this.#open(slot, (units + 1) << UNIT_SHIFT)
     this.#usedBytes += units << UNIT_SHIFT
     return (slot << SLAB_UNIT_BITS) | 1
   }
 
-  /** Finds space for a block behind `#nextUnit`: in a longer first slab, or in the next one. */
+  /** Makes room for a block after `#nextUnit`, by growing the first slab or opening another one. */
   #grow(units: number): void {
     if (this.#current < 0) this.#openSlab(FIRST_UNITS)
     let wanted = this.#currentUnits

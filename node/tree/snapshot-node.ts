@@ -31,7 +31,10 @@ const PERSISTED = [
 ] as const
 const STAT_PERSISTED_BYTES = PERSISTED.length * 4
 
-/** A znode without its path and value: their lengths, aclId, StatPersisted. */
+/**
+ * The size of a record without its path and value, which leaves their lengths, aclId and
+ * StatPersisted.
+ */
 export const SNAPSHOT_NODE_BYTES: number = 4 + 4 + 8 + STAT_PERSISTED_BYTES
 
 /** Appends the record of a znode. */
@@ -58,7 +61,7 @@ export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): v
   writer.length = at
 }
 
-/** Copies a block to `at`; returns the position behind it. */
+/** Copies a block to `at`, and returns the position after it. */
 function copyBlock(slabs: Slabs, writer: Writer, at: number, ref: number, length: number): number {
   if (length <= 0) return at
   copyRange(writer.bytes, writer.view, at, slabs.view(ref), slabs.offset(ref), length)
@@ -76,7 +79,7 @@ export function readSnapshotNode(tree: DataTree, reader: Reader): void {
   const dataStart = reader.rangeStart
   const aclHigh = reader.int()
   const aclId = reader.int()
-  // Damage is detected only by the checksum behind the tree. Until then no value can be trusted.
+  // Damage is detected only by the checksum after the tree. Until then no value can be trusted.
   if (aclHigh !== aclId >> 31) {
     throw new JuteError(`unreasonable ACL id ${fromWords(aclHigh, aclId)}`)
   }

@@ -10,7 +10,9 @@ const SAVED_START_BYTES = 4096
  * before the scan has reached it, its old record is saved first.
  */
 export class StillScan {
-  /** Too much has changed between two calls of `takeSaved`. The scan is of no use any more. */
+  /**
+   * True if too much has changed between two calls of `takeSaved`, which makes the scan useless.
+   */
   hasOverflowed = false
   readonly #znodes: Znodes
   readonly #savedMaxBytes: number
@@ -24,12 +26,15 @@ export class StillScan {
     this.#znodes = znodes
   }
 
-  /** A znode is new: the scan skips it. Ids are not reused while the scan runs. */
+  /** Marks a new znode, so that the scan skips it. Ids aren't reused while the scan runs. */
   created(id: number): void {
     this.#done.add(id)
   }
 
-  /** Call this right before a znode is changed or deleted. */
+  /**
+   * Saves a znode's record if the scan still needs it. Call this right before the znode is changed
+   * or deleted.
+   */
   before(id: number): void {
     if (this.hasOverflowed || this.#done.has(id)) return
     const line = [id]

@@ -7,17 +7,20 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from './give-back.ts'
 
 export interface Stream {
-  /** What it has yet to write. */
+  /** The number of bytes that the stream still has to write. */
   readonly leftBytes: number
-  /** The memory that it needs beside the tree. */
+  /** The memory that the stream needs in addition to the tree. */
   readonly heldBytes: number
   /** Appends its next bytes, which must be no more than `leftBytes`. */
   writeTo(out: Writer, count: number): void
-  /** Call this exactly once. */
+  /** Releases the stream. Call this exactly once. */
   close(): void
 }
 
-/** `keep` copies what it needs of this znode, and returns the size of the copy. */
+/**
+ * Something that reads from a znode. `keep` copies what it still needs, and returns the size of the
+ * copy.
+ */
 interface Keeper {
   keep(id: number): number
 }
@@ -25,9 +28,12 @@ interface Keeper {
 /** The open streams of one tree. */
 export class Streams {
   readonly listings: Set<Keeper> = new Set()
-  /** By the id of the znode. */
+  /** The values that are being streamed, by the id of their znode. */
   readonly values: Map<number, Keeper> = new Map()
-  /** One transaction can cause many copies, so each is reported at once. This may close streams. */
+  /**
+   * Called with the size of each copy as soon as it is made, because one transaction can cause
+   * many. The callback may close streams.
+   */
   onCopied: (bytes: number) => void = () => {}
 
   get size(): number {
@@ -39,7 +45,7 @@ export class Streams {
     if (value !== undefined) this.onCopied(value.keep(id))
   }
 
-  /** The znode is about to be deleted, or to get another id. */
+  /** Called when a znode is about to be deleted or to get a new id. */
   beforeIdEnds(id: number): void {
     this.beforeValueChanges(id)
     if (this.listings.size === 0) return
@@ -52,7 +58,10 @@ export class Streams {
 
 const CHUNK_BYTES: number = 64 << 10
 
-/** Copied bytes. They are kept in chunks, because one buffer needs its memory twice to grow. */
+/**
+ * A stream of copied bytes. They are kept in chunks, because a single buffer needs twice its memory
+ * while it grows.
+ */
 export class ByteStream implements Stream {
   readonly #chunks = new Ring<Writer>()
   /** The position in the first chunk. */

@@ -21,7 +21,7 @@ class SharedValue {
   }
 }
 
-/** The value that a znode has now. It must not be empty. */
+/** Streams the current value of a znode, which must not be empty. */
 export class ValueStream implements Stream {
   readonly #id: number
   readonly #value: SharedValue

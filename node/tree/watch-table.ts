@@ -14,7 +14,7 @@ import { blockBytes, Slabs } from './slabs.ts'
 
 /** A client connection, as watches see it. */
 export interface Watcher {
-  /** Takes one whole notification frame; the bytes are copied before the call returns. */
+  /** Sends one whole notification frame. The bytes are copied before the call returns. */
   notify(frame: Uint8Array, length: number): void
   /**
    * Whether the connection is open and this ACL lets it read. addWatch checks no ACL, so events
@@ -41,16 +41,22 @@ const Watch = {
   words: 7,
 } as const
 
-/** What a watch needs at most beside its path: two records, and their places in the indexes. */
+/**
+ * The most memory that a watch needs in addition to its path, for two records and their index
+ * entries.
+ */
 export const WATCH_BYTES = 112
 
 const NONE = -1
 const LENGTH_MASK = 255
 const REMOVED_PER_STEP = 64
-/** Most connections have so few watches that searching their list is as quick as an index. */
+/**
+ * A connection with at most this many watches gets no index, because searching its list is just as
+ * fast.
+ */
 const UNINDEXED_MAX = 8
 
-/** A connection that has had a watch. It stays until the connection ends. */
+/** The record of a connection that has set a watch. It exists until the connection ends. */
 interface Holder {
   readonly watcher: Watcher
   readonly slot: number
@@ -61,10 +67,10 @@ interface Holder {
    * the processor's cache during setWatches, and is dropped as a whole when the connection ends.
    */
   index: PathIndex | undefined
-  /** As if no other connection watched its paths. */
+  /** The memory of its watches, counted as if no other connection watched the same paths. */
   bytes: number
   isLeaving: boolean
-  /** The number of the last `collect` that has found it. */
+  /** The sequence number of the last `collect` that found this connection. */
   foundIn: number
 }
 
@@ -98,7 +104,7 @@ export class WatchTable {
     this.#hashSeed = hashSeed
   }
 
-  /** Registrations: pairs of path and connection. */
+  /** The number of registrations, which are pairs of a path and a connection. */
   get size(): number {
     return this.#watches.count
   }
@@ -117,7 +123,7 @@ export class WatchTable {
     return records + this.#slabs.usedBytes + this.#pathIndex.bytes + this.#indexBytes
   }
 
-  /** As `footprintBytes`, without the watches that are being removed. */
+  /** Like `footprintBytes`, but without the watches that are being removed. */
   get heldBytes(): number {
     return this.#share(this.#allBytes - this.#leavingBytes)
   }
@@ -159,13 +165,16 @@ export class WatchTable {
     return id === NONE ? 0 : this.#watches.get(id, Watch.modes)
   }
 
-  /** Removes modes; those that it did not have are ignored. */
+  /** Removes modes from a registration, and ignores those that it doesn't have. */
   remove(path: AnyPath, watcher: Watcher, modes: number): void {
     const id = this.#find(path, watcher)
     if (id !== NONE) this.#removeModes(id, modes)
   }
 
-  /** The watches of a connection no longer count as held. Returns the steps that remove them. */
+  /**
+   * Stops counting a connection's watches as held, and returns a generator that removes them in
+   * steps.
+   */
   removeWatcher(watcher: Watcher): Generator<string> {
     const holder = this.#holderOf.get(watcher)
     if (holder !== undefined) {
@@ -286,7 +295,7 @@ export class WatchTable {
     return NONE
   }
 
-  /** No two paths have the same key, because `mixed` is reversible. */
+  /** Returns the index key of a path. Keys are unique, because `mixed` is reversible. */
   #keyOf(pathId: number): number {
     return mixed(pathId ^ this.#hashSeed)
   }
@@ -327,7 +336,10 @@ export class WatchTable {
     return id
   }
 
-  /** A reconnect storm spends its time here and in `#removeModes`, so each page is found once. */
+  /**
+   * Adds a watch. It looks up each page only once, because a reconnect storm spends its time here
+   * and in `#removeModes`.
+   */
   #addWatch(pathId: number, holder: Holder, mode: number): void {
     const watches = this.#watches
     const id = watches.allocate()
@@ -421,8 +433,8 @@ export class WatchTable {
   }
 
   /**
-   * Returns the first watch of the list without the one at `page[at]`. The link to the previous
-   * watch follows `nextField`.
+   * Unlinks the watch at `page[at]`, and returns the new head of the list. The link to the previous
+   * watch is in the field after `nextField`.
    */
   #unlink(page: Int32Array, at: number, nextField: number, first: number): number {
     const next = page[at + nextField]!

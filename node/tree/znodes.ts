@@ -13,9 +13,15 @@ import { Streams } from './streams.ts'
 const SLASH = 0x2f
 export const NOT_FOUND = -1
 export const ROOT = 0
-/** A znode with more children keeps its id: each child would have to learn the new one. */
+/**
+ * A znode with more children than this keeps its id during compaction, because every child would
+ * have to be updated.
+ */
 const MOVED_CHILDREN_MAX = 50_000
-/** What a znode needs on average beside its record, path and value: in the index and in lists. */
+/**
+ * The average memory of a znode in the index and in lists, in addition to its record, path and
+ * value.
+ */
 const INDEXED_BYTES = 24
 
 /** What a znode adds to `footprintBytes`. A `dataLength` of -1 is null. */
@@ -24,7 +30,7 @@ export function znodeBytes(pathLength: number, dataLength: number): number {
   return ZNODE_WORDS * 4 + INDEXED_BYTES + blocksBytes
 }
 
-/** Is told when compaction gives a znode another id. `hash` is that of its path. */
+/** Called when compaction gives a znode a new id. `hash` is the hash of its path. */
 export type OnMoved = (id: number, newId: number, hash: number) => void
 
 /**
@@ -50,7 +56,7 @@ export class Znodes {
     this.#hashSeed = hashSeed
   }
 
-  /** Znodes, the root counted once. */
+  /** The number of znodes, with the root counted once. */
   get nodeCount(): number {
     return this.#count
   }
@@ -60,7 +66,7 @@ export class Znodes {
     return this.#approximateBytes
   }
 
-  /** As Apache counts: paths in characters of Java, the root as '/'. */
+  /** The size as Apache counts it, with paths measured in Java characters and the root as '/'. */
   get approximateDataSize(): number {
     return this.#approximateBytes - this.#encodingBytes + 1
   }
@@ -105,7 +111,7 @@ export class Znodes {
     this.#index.discard()
   }
 
-  /** NOT_FOUND when there is none. '' and '/' are the root. */
+  /** Returns the id of a znode, or NOT_FOUND. Both '' and '/' mean the root. */
   find(path: AnyPath): number {
     const encoded = this.#encoded.of(path)
     const { view, start, length } = encoded
@@ -146,7 +152,10 @@ export class Znodes {
     return this.slabs.holds(page[base + Field.pathRef]!, view, start, length)
   }
 
-  /** The path of a znode, '' for the root. A path may have a megabyte, so searches read its start. */
+  /**
+   * The path of a znode, '' for the root. A path may be a megabyte long, so searches use `maxBytes`
+   * to read only its start.
+   */
   path(id: number, maxBytes: number = Number.MAX_SAFE_INTEGER): string {
     const length = Math.min(this.columns.get(id, Field.pathLength), maxBytes)
     if (length === 0) return ''
@@ -206,17 +215,20 @@ export class Znodes {
     return names
   }
 
-  /** A field of two words. */
+  /** Reads a 64-bit field. */
   long(id: number, field: number): bigint {
     return fromWords(this.columns.get(id, field), this.columns.get(id, field + 1))
   }
 
-  /** As `long`, for a value that is known to fit into 53 bits. */
+  /** Like `long`, for a value that is known to fit in 53 bits. */
   number(id: number, field: number): number {
     return this.columns.get(id, field) * 0x100000000 + (this.columns.get(id, field + 1) >>> 0)
   }
 
-  /** Depth first, parent before child; -1 at the end. Skips znodes deleted since `beginScan`. */
+  /**
+   * Returns the next znode of a depth-first scan, with parents before children, or -1 at the end.
+   * It skips znodes that were deleted since `beginScan`.
+   */
   nextInScan(id: number): number {
     let at = id
     let descend = !this.columns.isFree(at)
@@ -253,7 +265,7 @@ export class Znodes {
     this.#approximateBytes += length
     this.#encodingBytes += length - javaLength(view, start, length)
     if (parent === NO_PARENT) return id
-    // Newest first. Links hold id + 1, so that 0 is "none".
+    // The newest child comes first. Links hold id + 1, so that 0 can mean no znode.
     const parentPage = columns.page(parent)
     const parentBase = columns.base(parent)
     const first = parentPage[parentBase + Field.firstChild]!
@@ -298,7 +310,7 @@ export class Znodes {
     columns.free(id)
   }
 
-  /** Sets the value to a range of bytes; length -1 is null. */
+  /** Sets the value to a range of bytes. A length of -1 means null. */
   storeRange(id: number, view: DataView, start: number, length: number): void {
     this.streams.beforeValueChanges(id)
     this.replies.valueChanged(id)

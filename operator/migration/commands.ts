@@ -9,7 +9,10 @@ import type { DesiredInput } from '../desired/settings.ts'
 import { oldPolicyName } from './desired.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
-/** Other people may have written a name or an annotation, so the shell must take it as text. */
+/**
+ * Quotes a word for the shell, because other people may have written the name or annotation that it
+ * comes from.
+ */
 function quoted(word: string | object): string {
   const text = typeof word === 'string' ? word : JSON.stringify(word)
   return /^[-\w./=:]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
@@ -23,7 +26,10 @@ export function patchCluster({ meta }: ZkCluster, spec: object): string {
   return kubectl(meta.namespace, 'patch', 'zkcluster', meta.name, '--type=merge', '-p', { spec })
 }
 
-/** The labels do not show a subchart, and the command would replace or delete its parent. */
+/**
+ * Builds a Helm command that first checks the release's chart. Labels don't reveal a subchart, and
+ * the command would otherwise replace or delete the parent release.
+ */
 function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
   const release = `-n ${quoted(namespace)} ${quoted(name)}`
   return `helm get metadata ${release} | grep -x 'CHART: zookeeper' && helm ${verb} ${release}`
@@ -31,7 +37,10 @@ function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: st
 
 const CHART = 'oci://registry-1.docker.io/bitnamicharts/zookeeper'
 
-/** Kubernetes refuses the chart's `rollingUpdate: {}` beside this type. */
+/**
+ * The patch removes the chart's `rollingUpdate: {}`, which Kubernetes refuses together with
+ * OnDelete.
+ */
 export const ON_DELETE: object = { updateStrategy: { type: 'OnDelete', rollingUpdate: null } }
 
 export const KEEP_SERVICE: object = {
@@ -87,7 +96,10 @@ export function enableSettings(old: OldWorkload, pairs: readonly string[]): stri
   return setVariables(old, [...pairs, ...retry])
 }
 
-/** Unlike `extraEnvVars` and `jvmFlags`, this replaces nothing that the release has. */
+/**
+ * Builds the command that sets variables on the old members. Unlike `extraEnvVars` and `jvmFlags`,
+ * it replaces none of the release's values.
+ */
 function setVariables(old: OldWorkload, pairs: readonly string[]): string {
   return kubectl(
     old.namespace,
@@ -143,10 +155,14 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
   return `${patchCluster(cluster, { extraServices })} && ${label}`
 }
 
-/** Undefined if it is unknown what has created the StatefulSet. */
+/**
+ * Builds the command that deletes the old ensemble. Returns undefined if it is unknown what created
+ * the StatefulSet.
+ */
 export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
   if (layout !== 'pravega') return release && helm(release, 'uninstall')
-  // Its operator is stopped, and would remove the finalizer only after deleting the claims.
+  // Remove the finalizer, because the operator that owns it is stopped, and would delete the claims
+  // first.
   const metadata = { finalizers: null }
   const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
   return [
@@ -160,7 +176,10 @@ export function deletePolicy({ namespace, name }: OldWorkload, { meta }: ZkClust
   return kubectl(namespace, 'delete', policy, '--ignore-not-found')
 }
 
-/** Removes `migrateFrom`, and the objects that the other commands have created. */
+/**
+ * Builds the commands that remove `migrateFrom`, and the objects that the other commands have
+ * created.
+ */
 export function cleanUp(old: OldWorkload, cluster: ZkCluster): string {
   const secret = `secret/${superUserSecret(cluster)}`
   return [

@@ -14,7 +14,7 @@ const NEEDED_KEYS = {
   tls: ['ca.crt'],
 } as const
 
-/** `secretProblem` describes the first unusable Secret. */
+/** Reads the credentials. If a Secret is unusable, `secretProblem` describes the first one. */
 export async function readOldCredentials(
   kube: KubeApi,
   cluster: ObjectMeta,
@@ -26,7 +26,8 @@ export async function readOldCredentials(
     if (name === undefined) continue
     const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
     if (secret === undefined) return { secretProblem: `Secret ${name} does not exist` }
-    // The operator sends the content to servers that the author of the ZkCluster names.
+    // Require the guard labels, because the operator sends the Secret's content to servers that the
+    // author of the ZkCluster chooses.
     const labels = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
     if (labels) return { secretProblem: `Secret ${name} lacks ${labels}, which guardPods needs` }
     const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))

@@ -20,7 +20,10 @@ export function isOldMember({ name, namespace }: ObjectMeta, { addresses }: Memb
   return !addresses.some(({ host }) => host.includes(domain))
 }
 
-/** `migrating` is for members (node/config/pod.ts), the record for the operator. */
+/**
+ * The ConfigMap entries of a migration. Members read `migrating` (node/config/pod.ts), and the
+ * operator reads the record.
+ */
 export function migrationData(input: DesiredInput): Readonly<Record<string, string>> {
   const { migration } = input.facts
   if (migration === undefined) return {}
@@ -55,7 +58,10 @@ function peerAt(host: string): readonly Part[] {
   ]
 }
 
-/** Watches get a sixteenth of the memory for data, and an alert fires at 80 % of the rest. */
+/**
+ * The share of the data memory that the tree should use at most. Watches get a sixteenth, and an
+ * alert fires at 80 % of the rest.
+ */
 const TREE_SHARE: number = (15 / 16) * 0.8
 const STEP_MIB = 64
 const LEAST_MIB = 256

@@ -4,7 +4,7 @@ import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
 import { foreignList } from '../api/pod-fields.ts'
 import { type Field, integer, OBJECT_NAME, type ValidationRule } from '../api/schema.ts'
 
-/** In their order. */
+/** The stages of a migration, in order. */
 export const STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const
 
 const SERVER = '([-a-zA-Z0-9_.]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}'

@@ -1,4 +1,4 @@
-/** The steps that end a migration in favour of the old ensemble, once that has all votes again. */
+/** The steps that abandon a migration, once the old ensemble has all votes again. */
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -12,10 +12,15 @@ import type { Observed } from '../ports/observed.ts'
 import { deletePolicy, kubectl, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
-/** With `--reuse-values`, Helm would keep the present value for a null. */
+/**
+ * The value is reset with an empty string, because with `--reuse-values` Helm would ignore a null.
+ */
 const FORMER_VALUES = { zooServers: '' }
 
-/** The Services come first: Helm 4 refuses to upgrade a release whose Service has other values. */
+/**
+ * Returns the next step of abandoning the migration. The Services come first, because Helm 4
+ * refuses to upgrade a release whose Service was modified.
+ */
 export function giveUpStep(
   observed: Observed,
   input: DesiredInput,

@@ -38,7 +38,10 @@ interface Situation {
   readonly step: Step
 }
 
-/** Undefined while the operator works, or while the spec has no `migrateFrom`. */
+/**
+ * Returns the user's next step. It is undefined while the operator is working, or if the spec has
+ * no `migrateFrom`.
+ */
 export function nextStep(now: Situation): NextStep | undefined {
   const { observed, migration, obstacles } = now
   const wanted = observed.cluster.spec.migrateFrom?.stage
@@ -105,7 +108,7 @@ function switchText({ spec }: ZkCluster): string {
   return `Move the votes to the new members.${first} To give up instead, set the stage to Check.`
 }
 
-/** A pod that has just restarted is no lost member. */
+/** Tells the user to wait for a pod that has just restarted, which isn't a lost member. */
 function awaitRestart(now: Situation, { pods }: OldWorkload): NextStep | undefined {
   const { nowMs } = now.observed
   const young = pods.find(
@@ -131,7 +134,10 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
   return obstacles.some(each => each.name === name)
 }
 
-/** Accepting is a judgement, so no command does it. `MemberDown` explains its own entry. */
+/**
+ * Explains an obstacle. It offers no command for accepting it, because that needs the user's
+ * judgement. `MemberDown` has its own explanation.
+ */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
   const { name, message, remedy } = obstacle
@@ -141,7 +147,8 @@ function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
 }
 
 function setStage({ observed, step }: Situation, stage: string, description: string): NextStep {
-  // Obstacles are judged by their stage. Any other problem of the cluster comes first.
+  // Any other problem of the cluster takes precedence over obstacles, which only block their own
+  // stage.
   if (step.step === 'refused' && step.reason !== 'MigrationBlocked') {
     return { description: `First solve this problem: ${step.message}.` }
   }
@@ -200,8 +207,9 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
 }
 
 /**
- * A variable for flags that the release does not set, because Helm would refuse or undo a change of
- * its own. Undefined if a super user may exist, also in flags from a Secret: it is never replaced.
+ * Returns a variable in which the super user can be set. It must be one that the release doesn't
+ * set, because Helm would refuse or undo the change. Returns undefined if a super user may already
+ * exist, even through a Secret, because it must never be replaced.
  */
 function superUserVariable({ variables }: OldWorkload): string | undefined {
   const mayExist =
@@ -241,7 +249,10 @@ function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
   return restartNext(now, old, ({ answer }) => (answer?.connections ?? 0) > 0, purpose)
 }
 
-/** One pod at a time, the leader last, and only when Java knows the addresses of all others. */
+/**
+ * Returns the next old pod to restart. Pods restart one at a time with the leader last, and only
+ * once Java knows the addresses of all others.
+ */
 function restartNext(
   { observed, migration }: Situation,
   old: OldWorkload,

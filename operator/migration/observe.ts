@@ -33,13 +33,16 @@ interface Ports {
   readonly old: OldEnsembleApi
 }
 
-/** The ConfigMap and the status both hold it, so that losing one of them does no harm. */
+/**
+ * Reads the record of the migration. Both the ConfigMap and the status hold it, so that losing one
+ * does no harm.
+ */
 function recordOf(cluster: ZkCluster, map: LiveObject | undefined): MigrationRecord | undefined {
   const found = [parseRecord(textAt(map, 'data', RECORD_KEY)), cluster.status.migration?.record]
   return found.find(record => record?.uid === cluster.meta.uid)
 }
 
-/** Undefined if there is none, or if a user has damaged it. */
+/** Parses the record. Returns undefined if there is none, or if a user has damaged it. */
 function parseRecord(text: string | undefined): MigrationRecord | undefined {
   if (text === undefined) return undefined
   try {
@@ -59,8 +62,8 @@ interface Objects {
 }
 
 /**
- * The ids of a migration stay for ever, also in a cluster that is created again over its claims. So
- * they come from what exists, not from the spec.
+ * Sets the first voter id from the existing objects, not from the spec. The ids chosen in a
+ * migration are permanent, even for a cluster that is created again over its claims.
  */
 export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   if (cluster.firstId !== undefined) return cluster
@@ -79,7 +82,7 @@ export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   return firstId === undefined ? cluster : { ...cluster, firstId }
 }
 
-/** The ensemble exists, or its creation has begun. */
+/** Whether the ensemble exists, or its creation has begun. */
 function hasEnsemble({ cluster, sets, claims }: Observed): boolean {
   const isKept = claims.some(claim => claim.initialized !== undefined && !claim.isDeleting)
   const set = sets.get(names.voters(cluster.meta.name))
@@ -146,7 +149,10 @@ export async function withMigration(
   }
 }
 
-/** Once members have started, they stay with their ensemble, even if the spec names another. */
+/**
+ * Returns the old ensemble to migrate from. Once members have started, they stay with that
+ * ensemble, even if the spec names another.
+ */
 function sourceOf(
   { spec: { migrateFrom } }: ZkCluster,
   stored: MigrationRecord | undefined,
@@ -193,7 +199,10 @@ async function observeOld(
   return { membership: known, servers, secretProblem: credentials.secretProblem }
 }
 
-/** The pods were asked before the old leader, and writes may have arrived in between. */
+/**
+ * Asks a pod again if it seems to be behind. The pods were asked before the old leader, and writes
+ * may have arrived in between.
+ */
 async function askAgain(
   { ensemble }: Ports,
   pod: ObservedPod,

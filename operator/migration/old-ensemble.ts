@@ -1,4 +1,4 @@
-/** The operator's port to the old ensemble of a migration, and that ensemble's workload. */
+/** The operator's interface to the old ensemble of a migration, and that ensemble's workload. */
 
 import type { OldQuestions } from '../../client/migration/old-ensemble.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
@@ -17,7 +17,7 @@ export interface OldCredentials {
 
 export interface OldEnsembleApi {
   questions(credentials: OldCredentials): OldQuestions
-  /** Rejects if no session could be opened. */
+  /** Reconfigures the old ensemble. Rejects if no session could be opened. */
   reconfig(
     leader: HostPort,
     credentials: OldCredentials,
@@ -41,13 +41,13 @@ export interface OldWorkload {
     | undefined
   readonly labels: Labels
   readonly selector: JsonObject
-  /** A change of the template restarts no pod. */
+  /** True if a change of the template doesn't restart any pod. */
   readonly isOnDelete: boolean
   readonly container: string
   /** The container's environment in the pod template. A variable with `valueFrom` maps to ''. */
   readonly variables: ReadonlyMap<string, string>
   readonly hasScriptProbe: boolean
-  /** The chart's NetworkPolicy exists, and the one that the status suggests does not. */
+  /** True if the chart's NetworkPolicy exists, but the one that the status suggests doesn't. */
   readonly isIsolated: boolean
   readonly pods: readonly OldPod[]
   /** Services in the namespace of the ZkCluster that still lead clients to the old members. */
@@ -58,14 +58,14 @@ export interface OldPod {
   readonly name: string
   /** When it was created or, if it is terminating, deleted. */
   readonly changedMs: number | undefined
-  /** Undefined: it is not ready. */
+  /** When the pod became ready, or undefined if it isn't ready. */
   readonly readySinceMs: number | undefined
-  /** The template has a setting for the migration that this pod lacks. */
+  /** True if the template has a setting for the migration that this pod lacks. */
   readonly needsRestart: boolean
 }
 
 export interface OldService {
   readonly entry: ExtraService
-  /** `helm uninstall` of the old release would delete it. */
+  /** True if `helm uninstall` of the old release would delete the Service. */
   readonly goesWithRelease: boolean
 }

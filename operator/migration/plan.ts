@@ -40,7 +40,7 @@ import {
 
 type Stage = MigrateFrom['stage']
 
-/** Undefined: nothing is in the way of this stage. */
+/** Returns the step that reports what blocks this stage, or undefined if nothing does. */
 function blocked(observed: Observed, migration: ObservedMigration, stage: Stage): Step | undefined {
   const found = obstaclesOf(observed, migration).filter(
     ({ blocks }) => STAGES.indexOf(blocks) <= STAGES.indexOf(stage),
@@ -54,7 +54,7 @@ function blocked(observed: Observed, migration: ObservedMigration, stage: Stage)
   )
 }
 
-/** No object is created until the old ensemble can be followed. */
+/** Holds back the creation of all objects until the new members can follow the old ensemble. */
 export const beginMigration: Rule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
@@ -76,7 +76,10 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
   return { step: 'settled', message: 'Check: nothing is in the way; the next stage is Shadow' }
 }
 
-/** Runs before the rules that wait for all members, because the way back needs no broken pod. */
+/**
+ * Takes the next step of the migration. It runs before the rules that wait for all members, so that
+ * a broken pod can't block the way back.
+ */
 export const migrate: Rule = world => {
   const { observed, desired } = world
   const { migration, cluster } = observed
@@ -97,13 +100,19 @@ export const migrate: Rule = world => {
     : back(observed, migration)
 }
 
-/** Whether every old member of the configuration was asked. One that has just joined was not. */
+/**
+ * Whether every old member of the configuration was asked. A member that has only just joined
+ * wasn't.
+ */
 function isComplete({ committed, cluster }: Observed, { members }: ObservedMigration): boolean {
   const old = committed?.members.filter(member => isOldMember(cluster.meta, member))
   return old?.every(({ id }) => members.some(asked => asked.id === id)) === true
 }
 
-/** All new members get their votes first, so the ensemble never has fewer voters than before. */
+/**
+ * Moves the votes to the new members. All of them get their votes first, so the ensemble never has
+ * fewer voters than before.
+ */
 function forward(world: World, migration: ObservedMigration, stage: Stage): Step | undefined {
   const { observed } = world
   const gone = goneMembers(observed, migration)
@@ -124,12 +133,12 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   if (away !== undefined)
     return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
-  // An observer gets a vote only if the voters that serve are a quorum of the next ones.
+  // An observer gets a vote only if the serving voters form a quorum in the new configuration too.
   const dead = voting.find(({ id }) => gone.has(id))
   if (joiner !== undefined && dead === undefined) {
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
     if (silent === undefined) return join({ ...world, gate: open })
-    // An unready pod is a matter of later rules.
+    // Later rules deal with a pod that isn't ready.
     const message = `${silent.name} has not shown yet that it reaches ${joiner.name}`
     return joiner.isReady ? wait('MemberSyncing', message) : undefined
   }
@@ -142,7 +151,10 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   )
 }
 
-/** The old voters get their votes back first. Then the new members leave, the leader last. */
+/**
+ * Rolls the migration back. The old voters get their votes back first. Then the new members leave,
+ * the leader last.
+ */
 function back(observed: Observed, migration: ObservedMigration): Step | undefined {
   const { cluster, committed } = observed
   const own = committed?.members.filter(member => !isOldMember(cluster.meta, member)) ?? []
@@ -164,7 +176,8 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
       return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
-    // An observer acknowledges nothing, so the present voters must be a quorum of the next ones.
+    // An observer acknowledges nothing, so the present voters must form a quorum in the new
+    // configuration too.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
     if (2 * present > open.voters.length + 1 || broken.length === 0) {
       return withRole(observed, open, next, 'participant', `the way back: ${next.name} votes again`)
@@ -177,8 +190,8 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
 }
 
 /**
- * The leader stays while a successor may just have got another address. Apache's members would call
- * the former one for `initLimit` ticks, and serve no client meanwhile.
+ * Keeps the leader while a successor may have just changed its address. Apache's members would keep
+ * calling the former address for `initLimit` ticks, and serve no client meanwhile.
  */
 function awaitAddresses(
   observed: Observed,
@@ -196,7 +209,10 @@ function awaitAddresses(
   )
 }
 
-/** After the way back, a new ZkCluster over these claims must not take them for an ensemble. */
+/**
+ * Unmarks the claims after a rollback, so that a new ZkCluster over them doesn't mistake them for
+ * an ensemble.
+ */
 function unmark(observed: Observed): Step | undefined {
   const claims = observed.claims.filter(claim => claim.initialized !== undefined)
   if (claims.length === 0) return undefined
@@ -207,7 +223,10 @@ function unmark(observed: Observed): Step | undefined {
   }
 }
 
-/** A reconfiguration needs a client address, which the old line may lack. */
+/**
+ * Returns a member's line with a new role. It adds the client address, which a reconfiguration
+ * needs and the old line may lack.
+ */
 function withRole(
   observed: Observed,
   open: OpenGate,
@@ -246,7 +265,10 @@ export const reportMigration: Rule = ({ observed }) => {
   return { step: 'settled', message: `${reached}: ${state}; ${way}` }
 }
 
-/** An ensemble that exists has its own history, and cannot join another one. */
+/**
+ * Reports `migrateFrom` on an ensemble that already exists. Such an ensemble has its own history,
+ * and can't join another one.
+ */
 export const reportLateMigration: Rule = ({ observed: { migration, cluster } }) => {
   const stage = cluster.spec.migrateFrom?.stage
   if (migration !== undefined || stage === undefined || stage === 'Finish') return undefined

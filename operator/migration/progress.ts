@@ -12,7 +12,10 @@ import { isOldMember, memberSettings } from './desired.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
 import { staticServers } from './static-servers.ts'
 
-/** Java remembers the address of a name for 30 s, and so does CoreDNS before it. */
+/**
+ * How long old members may use an outdated address. CoreDNS caches it for 30 s, and Java for
+ * another 30 s.
+ */
 export const OLD_ADDRESS_MS = 60_000
 
 export function isAccepted({ cluster }: Observed, name: string): boolean {
@@ -20,7 +23,7 @@ export function isAccepted({ cluster }: Observed, name: string): boolean {
 }
 
 /**
- * Old members that do not serve, and of which the user has said that they are gone. An acceptance
+ * Returns the old members that don't serve and that the user has declared gone. An acceptance
  * without an id must not cover a second member that merely restarts.
  */
 export function goneMembers(
@@ -50,7 +53,7 @@ function oldUsers({ workload }: ObservedMigration): readonly string[] {
   return workload.variables.get('ZOO_SERVER_USERS')?.match(/[^,;\s]+/g) ?? []
 }
 
-/** Undefined unless the members take passwords from ZkUsers. */
+/** The users of the new cluster, or undefined unless its members take passwords from ZkUsers. */
 function newUsers({ cluster, logins }: Observed): readonly string[] | undefined {
   return cluster.spec.kerberos === undefined ? logins?.userNames : undefined
 }
@@ -72,7 +75,7 @@ function targetOf(observed: Observed, migration: ObservedMigration): Target {
   }
 }
 
-/** Without those that the user has accepted. */
+/** Returns the obstacles that the user hasn't accepted. */
 export function obstaclesOf(
   observed: Observed,
   migration: ObservedMigration,
@@ -94,7 +97,10 @@ export function silentTowards(
   return members.filter(old => old.isReady && answer?.shadow?.calledBy.includes(old.id) !== true)
 }
 
-/** A member asks to be called every ten seconds, and a new name needs a moment in DNS. */
+/**
+ * How long old members get to call a new pod. A member asks to be called every ten seconds, and a
+ * new name takes a moment to appear in DNS.
+ */
 const CALLED_MS = 60_000
 
 function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<ObstacleStatus> {
@@ -103,7 +109,7 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const message = `Old members have another configuration, and ${splitText(observed)}.`
     yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
   }
-  // Once votes have moved, a stop half-way would be no safer.
+  // Check this only in Shadow. Once votes have moved, stopping halfway would be no safer.
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
@@ -168,7 +174,10 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   }
 }
 
-/** Members forget a difference when they restart, so the status keeps it. */
+/**
+ * Records whether the members' digests differ. Members forget a difference when they restart, so
+ * the status keeps it.
+ */
 export function digestsOf(observed: Observed): NonNullable<MigrationStatus['digests']> {
   const before = observed.cluster.status.migration?.digests
   const answers = observed.pods.flatMap(({ answer }) => answer?.shadow ?? [])

@@ -4,7 +4,10 @@ import { hasOldVoters, knownVoters, listed } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 
-/** Undefined outside a migration, or if the split is between pods of this cluster. */
+/**
+ * Returns the remedy. It is undefined outside a migration, or if the split is between pods of this
+ * cluster.
+ */
 export function oldMembersRemedy(observed: Observed): string | undefined {
   const { cluster, migration, pods, split } = observed
   if (migration === undefined || split === undefined) return undefined

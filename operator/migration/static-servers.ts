@@ -7,7 +7,7 @@ import { quorumOf } from '../plan/gate.ts'
 import type { Observed, ObservedMigration } from '../ports/observed.ts'
 import { ownMembers } from './desired.ts'
 
-/** Undefined if old members that restart cannot elect a leader of their own. */
+/** Returns an obstacle if old members could elect a leader of their own after a restart. */
 export function staticServers(
   { cluster }: Observed,
   { workload, members, record }: ObservedMigration,
@@ -33,7 +33,10 @@ export function staticServers(
   return obstacle('StaticServers', 'Switch', message, remedy)
 }
 
-/** Entries are `host:port:port[:role][::id]`. Without ids they count from 1. */
+/**
+ * Returns the voters in a list of `host:port:port[:role][::id]` entries. Entries without ids are
+ * numbered from 1.
+ */
 function listedVoters(servers: string): readonly number[] {
   const entries = servers.split(/[;,\s]+/).filter(entry => entry !== '')
   const ids = entries.flatMap((entry, i) =>
@@ -42,7 +45,7 @@ function listedVoters(servers: string): readonly number[] {
   return [...new Set(ids)]
 }
 
-/** The value for `zooServers`: the old members in their first roles, and the new voters. */
+/** The value for `zooServers`: the old members in their original roles, and the new voters. */
 export function zooServers({ old, record }: ObservedMigration, input: DesiredInput): string {
   const theirs = old.servers.flatMap(({ member }) => {
     const address = member?.addresses[0]

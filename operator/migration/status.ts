@@ -14,7 +14,10 @@ import { memoryFor } from './desired.ts'
 import { afterFinish, nextStep } from './next-step.ts'
 import { digestsOf, obstaclesOf, reachedStage, roleOf, roleSinceMs } from './progress.ts'
 
-/** Undefined unless all new members serve in the leader's epoch. */
+/**
+ * How far the new members lag behind the leader. It is undefined unless all of them serve in the
+ * leader's epoch.
+ */
 function lagOf(observed: Observed): number | undefined {
   const zxid = servingLeader(observed)?.answer.zxid
   const lags = voterPods(observed).map(({ answer }) => {

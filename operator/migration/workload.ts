@@ -87,7 +87,10 @@ function hasScriptProbe(pod: unknown): boolean {
   return 'exec' in objectAt(serverContainer(pod), 'readinessProbe')
 }
 
-/** Not ZOO_SERVERS: a running pod keeps its members in the file of its last reconfiguration. */
+/**
+ * The variables that a pod must have picked up. ZOO_SERVERS isn't among them, because a running pod
+ * keeps its members in the file of its last reconfiguration.
+ */
 const NEEDED_VARIABLES = [
   'ZOO_RECONFIG_ENABLED',
   'ZOO_ENABLE_ADMIN_SERVER',
@@ -112,7 +115,7 @@ function readPod(pod: LiveObject, template: JsonObject): OldPod {
   }
 }
 
-/** Undefined unless it leads clients to the pods of `set`. */
+/** Reads a Service. Returns undefined unless it sends clients to the pods of `set`. */
 function readService(service: LiveObject, set: LiveObject): OldService | undefined {
   const labels = objectAt(set, 'spec', 'template', 'metadata', 'labels')
   const selector = Object.entries(objectAt(service, 'spec', 'selector'))

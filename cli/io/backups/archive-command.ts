@@ -51,11 +51,11 @@ export async function archive({ words, values }: CommandArgs, world: ToolWorld):
     return false
   })
   if (!isComplete) log.error('the store lacks the last transactions')
-  // Requests to a store that hangs would keep the process alive.
+  // Exit explicitly, because requests to a hanging store would keep the process alive.
   return process.exit(isComplete ? 0 : 1)
 }
 
-/** Throws CommandError. */
+/** Reads the archiver's settings from the options. Throws CommandError if they are invalid. */
 export function archiverSettingsOf(
   values: CommandArgs['values'],
 ): Omit<ArchiverOptions, 'store' | 'ensemble' | 'onMembers' | 'log'> {

@@ -9,7 +9,10 @@ import { isAnyHost, parseMembership, printHostPort } from '../../../lib/wire/con
 import { parentOf } from '../../../lib/wire/paths.ts'
 import type { Paths } from './past-state.ts'
 
-/** No refusal: members can move, and a user may want the data of another ensemble. */
+/**
+ * Returns a warning if the state seems to come from another ensemble. It isn't an error, because
+ * members can move, and a user may want that data.
+ */
 export async function foreignWarning(
   zk: ZkClient,
   state: State,
@@ -19,7 +22,10 @@ export async function foreignWarning(
   return sign && shownName(`WARNING: this may be the history of ANOTHER ensemble: ${sign}`)
 }
 
-/** A live znode that is older than the state must be in it, with the same creation. */
+/**
+ * Looks for a live znode that contradicts the state. Any znode that is older than the state must be
+ * in it, with the same creation.
+ */
 async function otherCreation(
   zk: ZkClient,
   { database: { tree, lastZxid }, timeMs }: State,

@@ -14,7 +14,7 @@ import type { CommandArgs } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { DISK, sizeOf } from '../disk/disk-files.ts'
 
-/** `--from`, else ZK_ARCHIVE. */
+/** The location of the history, from `--from` or else from ZK_ARCHIVE. */
 export function locationOf({ values }: CommandArgs): string {
   const location = values.get('from') ?? process.env['ZK_ARCHIVE']
   if (location) return location
@@ -28,7 +28,7 @@ export function sourceText(location: string, { origin }: State): string {
   return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
 }
 
-/** The name of this line of ensembles. The operator sets it. */
+/** The owner name that this ensemble shares with its successors. The operator sets it. */
 export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined
 }
@@ -43,7 +43,7 @@ export function durationOf(what: string, text: string): number {
   throw new CommandError(`${what} is ${shownName(text)}`, 'expected a time such as 5s, 12h or 7d')
 }
 
-/** An archive, or a data directory with or without `version-2` in its name. */
+/** Opens an archive, or a data directory with or without `version-2` in its name. */
 export async function openHistory(
   location: string,
   { values }: CommandArgs,

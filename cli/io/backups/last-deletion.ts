@@ -1,4 +1,7 @@
-/** The moment to which `zk undo` goes back if the user names none. When unsure, it asks. */
+/**
+ * Finds the moment that `zk undo` returns to if the user names none. If that is ambiguous, the user
+ * must choose.
+ */
 import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
 import type { History, State } from '../../../archive/history.ts'
 import { type Target, timeText } from '../../../archive/target.ts'
@@ -112,19 +115,22 @@ export async function lastDeletion(
   return { target, hints, check }
 }
 
-/** A sequential znode of a new parent shares only its name with an earlier one. */
+/**
+ * Whether an undo would bring this znode back. Sequential znodes don't count, because one under a
+ * new parent shares only its name with an earlier one.
+ */
 function wouldReturn({ database: { tree } }: State, path: string): boolean {
   const id = tree.find(path)
   return id >= 0 && tree.owner(id) === 0n && !isNumbered(path)
 }
 
-/** No znode of the subtree was deleted after this transaction. */
+/** Returns a zxid after which no znode of the subtree was deleted. */
 async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
   await zk.sync('/')
   const [highest = path] = await missingParents(zk, path)
   const isGone = !(await isThere(zk, path))
   const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
-  // The zxid with which an epoch begins is in no history.
+  // The zxid that starts an epoch belongs to no transaction, so no history contains it.
   if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
   const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
   return isKnown ? stat.pzxid : zk.lastZxid

@@ -31,7 +31,7 @@ async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Prom
 
 export async function getAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { path, full } = pathsOf(given, world)
-  // The Stat counts the children.
+  // Load the children too if the Stat is printed, because it counts them.
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
   const state = await stateOf(given, world, scopeOf(full, depth))
   const id = find(state, full)
@@ -99,7 +99,10 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
   return { isPrinted: true }
 }
 
-/** From audit logs, and from the members of -server for sessions that still exist. */
+/**
+ * Finds the client of each session in audit logs, and asks the members of -server about sessions
+ * that still exist.
+ */
 async function clientsOf(
   { values }: CommandArgs,
   { settings }: ToolWorld,

@@ -16,9 +16,9 @@ import type { ToolWorld } from '../tool.ts'
 import { locationOf, openHistory } from './history-source.ts'
 
 export interface Paths {
-  /** As the user names it. */
+  /** The path as the user gave it. */
   readonly path: string
-  /** As transactions name it: with the chroot of -server. */
+  /** The path as transactions have it, including the chroot of -server. */
   readonly full: string
   readonly chroot: string
 }
@@ -44,7 +44,7 @@ export function waitMsOf({ values }: CommandArgs): number {
 
 const POLL_MS = 500
 
-/** The end of the history as soon as it is far enough, or after `waitMs`. */
+/** Waits until the history reaches far enough, but at most for `waitMs`, and returns its end. */
 export async function waitForEnd(
   history: History,
   isEnough: (end: End) => boolean,
@@ -60,7 +60,9 @@ export async function waitForEnd(
   }
 }
 
-/** Waits for a moment that a running archiver has not uploaded yet. */
+/**
+ * Returns the state at a moment, and waits if a running archiver hasn't uploaded that moment yet.
+ */
 export async function stateAt(
   history: History,
   target: Target,
@@ -91,7 +93,7 @@ export function momentText({ database, timeMs }: State): string {
   return `${hex(database.lastZxid)}${timeMs === 0 ? '' : ` (${timeText(timeMs)})`}`
 }
 
-/** The id of the znode in that state. Throws CommandError. */
+/** Returns the id of the znode in that state. Throws CommandError if it doesn't exist there. */
 export function find(state: State, full: string): number {
   const id = state.database.tree.find(full)
   if (id >= 0) return id
@@ -102,7 +104,7 @@ export function find(state: State, full: string): number {
 const BATCH = 200
 const BATCH_BYTES: number = 1 << 20
 
-/** The subtree `top`, by the paths that a client with this chroot uses. */
+/** Yields the subtree `top`, with the paths that a client with this chroot uses. */
 export function* znodesOf(
   { database }: State,
   scope: Scope,

@@ -88,7 +88,7 @@ function ephemeralsOf({ database }: State, { full, chroot }: Paths): readonly st
   return ephemerals
 }
 
-/** Another `undo` for the same ensemble and history, which the user can paste. */
+/** Builds another `undo` command for the same ensemble and history, which the user can paste. */
 function commandText(
   { values }: CommandArgs,
   { isShell, settings }: ToolWorld,

@@ -10,7 +10,7 @@ import type { Terminal } from '../terminal.ts'
 
 const USAGE = 'Usage: zkCleanup.sh [[dataLogDir] dataDir] -n count'
 
-/** Rejects with CommandError. Returns the exit code. */
+/** Runs the command, and returns its exit code. Rejects with CommandError. */
 export async function runCleanup(
   words: readonly string[],
   terminal: Pick<Terminal, 'print'>,
@@ -24,7 +24,8 @@ export async function runCleanup(
     throw new CommandError(USAGE, advice)
   }
   const dirs = await dirsOf(folders, env)
-  // Otherwise a job with a wrong path would succeed every night while the disk fills up.
+  // Fail for a missing folder. Otherwise a cron job with a wrong path would succeed every night
+  // while the disk fills up.
   const missing = [dirs.snapshots, dirs.logs].find(folder => !existsSync(folder))
   if (missing !== undefined) throw new CommandError(`${missing} is missing or not accessible.`)
   for (const path of await purge(new FileDisk(), dirs, Number(count))) {
@@ -33,7 +34,10 @@ export async function runCleanup(
   return 0
 }
 
-/** The tarball's script sets ZK_CLEANUP_CONFIG. In a container, the member's arguments count. */
+/**
+ * Finds the data directories. The tarball's script passes its configuration in ZK_CLEANUP_CONFIG,
+ * and in a container the member's arguments are used.
+ */
 async function dirsOf(
   [first, second]: readonly string[],
   env: NodeJS.ProcessEnv,

@@ -10,7 +10,10 @@ import { CommandError } from '../../errors.ts'
 
 export const DISK: Disk = new FileDisk()
 
-/** Size in bytes; undefined for a folder. Throws CommandError if there is neither. */
+/**
+ * Returns the size of a file in bytes, or undefined for a folder. Throws CommandError if the path
+ * doesn't exist.
+ */
 export function sizeOf(path: string): number | undefined {
   try {
     const stat = statSync(path)
@@ -22,7 +25,7 @@ export function sizeOf(path: string): number | undefined {
   }
 }
 
-/** The files themselves, and for a folder those that `list` finds in it. */
+/** Expands the paths to files. A folder is replaced by the files that `list` finds in it. */
 export async function filesOf(
   what: 'transaction log' | 'snapshot',
   paths: readonly string[],

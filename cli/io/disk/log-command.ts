@@ -48,7 +48,10 @@ async function read(
   }
 }
 
-/** `top`: only what touches it or a znode below it. */
+/**
+ * Returns a function that prints transactions. With `top`, it prints only those that affect that
+ * subtree.
+ */
 function printing(
   top: string | undefined,
   { terminal, wantsJson }: ToolWorld,

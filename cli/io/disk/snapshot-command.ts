@@ -26,19 +26,25 @@ import type { Terminal } from '../terminal.ts'
 import type { ToolWorld } from '../tool.ts'
 import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
 
-/** Unpacks all that is there of a file that was cut off. The seals of the snapshot still count. */
+/**
+ * A gzip reader that returns as much as it can of a truncated file. The snapshot's seals are still
+ * checked.
+ */
 const COMPRESSION: Compression = {
   ...zlibCompression,
   gunzip: from => gunzipSource(from, createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })),
 }
 
-/** Keeps only the subtree `top`. */
+/** Reads a snapshot, and keeps only the subtree `top`. */
 export async function readSnapshot(file: string, top: string = '/'): Promise<SnapshotRead> {
   if (sizeOf(file) === undefined) throw new CommandError(`${file} is a folder`)
   return await readSnapshotFile(DISK, COMPRESSION, file, scopeOf(top))
 }
 
-/** A snapshot, or the newest one in a folder. Tells the user which, and if it is damaged. */
+/**
+ * Reads a snapshot, or the newest one in a folder. Tells the user which file it read, and whether
+ * it is damaged.
+ */
 export async function readNewest(
   path: string,
   terminal: Terminal,
@@ -76,7 +82,7 @@ export async function readSnapshots(given: CommandArgs, world: ToolWorld): Promi
   return { isPrinted: true, exitCode }
 }
 
-/** Returns false if there is no such znode. */
+/** Prints the znodes. Returns false if the requested znode doesn't exist. */
 async function printZnodes(
   { file, database }: SnapshotRead,
   top: string,

@@ -11,7 +11,7 @@ const USAGE = `USAGE: SnapshotFormatter [-d|-json] snapshot_file
        -json dump znode info in json format`
 const EXIT_INVALID = 2
 
-/** Rejects with CommandError. Returns the exit code. */
+/** Runs the command, and returns its exit code. Rejects with CommandError. */
 export async function runSnapshotToolkit(
   args: readonly string[],
   terminal: Terminal,

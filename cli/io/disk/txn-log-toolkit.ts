@@ -18,7 +18,7 @@ import { parseWords } from '../arguments.ts'
 import { shortDateText, type Terminal } from '../terminal.ts'
 import { DISK, sizeOf } from './disk-files.ts'
 
-/** Each also has its first letter as a name. */
+/** The long options. Each can also be given by its first letter. */
 const LONG_OPTIONS: Options = {
   chop: flag('writes a shorter copy'),
   dump: flag('prints all transactions'),
@@ -42,11 +42,11 @@ const USAGE = `usage: TxnLogToolkit [-dhrvc] <txn_log_file_name> (-z <zxid>)
  -y,--yes          With -r: correct every checksum without asking.
  -z,--zxid <arg>   The last transaction that -c keeps.`
 
-/** Written to the copy at once. */
+/** How many bytes are written to the copy at a time. */
 const CHUNK_BYTES = 1 << 20
 const EXIT_INVALID = 2
 
-/** Rejects with CommandError. Returns the exit code. */
+/** Runs the command, and returns its exit code. Rejects with CommandError. */
 export async function runTxnLogToolkit(
   args: readonly string[],
   terminal: Terminal,
@@ -190,7 +190,7 @@ class LogCopy {
     this.#writer.raw(head, 0, head.length)
   }
 
-  /** `isSound`: with the right checksum, not with the one that it has. */
+  /** Appends an entry. With `isSound`, it gets the correct checksum instead of its stored one. */
   async add({ bytes, offset }: LogEntry, isSound: boolean): Promise<void> {
     const mark = beginRecord(this.#writer)
     this.#writer.raw(bytes, 0, bytes.length)
@@ -222,7 +222,7 @@ class Questions {
     this.#answers = this.#lines[Symbol.asyncIterator]()
   }
 
-  /** Rejects when the user aborts, or when there are no more answers. */
+  /** Asks whether to repair an entry. Rejects if the user aborts, or if the input has ended. */
   async isWanted(): Promise<boolean> {
     for (;;) {
       this.#terminal.write('Would you like to fix it (Yes/No/Abort) ? ')

@@ -13,16 +13,16 @@ import type { AdminAnswers, Answer } from '../../../lib/wire/admin-answers.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../../cluster-status.ts'
 import { CommandError } from '../../errors.ts'
 
-/** A user waits, so calls are not repeated for as long as the operator does. */
+/** The timeouts are shorter than the operator's, because a user is waiting. */
 const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }
-/** The library that reads a kubeconfig fails on older releases. */
+/** The oldest Node.js on which the library that reads a kubeconfig works. */
 const LIBRARY_NODE = 22
 const NAME = /^[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?$/
 const POLICY_ADVICE = 'if the pod runs, add the API server to spec.networkPolicy.adminFrom'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** A ZkCluster of a Kubernetes. All methods reject with CommandError. */
+/** A ZkCluster in a Kubernetes cluster. All methods report failures as CommandError. */
 export class Cluster {
   readonly #kube: ApiServer
   readonly #namespace: string
@@ -34,7 +34,7 @@ export class Cluster {
     this.#name = name
   }
 
-  /** `namespace`: absent, that of the current context counts. */
+  /** Opens a ZkCluster. Without `namespace`, that of the current context is used. */
   static async open(
     name: string,
     namespace: string | undefined,
@@ -126,7 +126,7 @@ async function missing(kube: ApiServer, name: string, namespace: string): Promis
   return new CommandError(`There is no ZkCluster ${name} in the namespace ${namespace}`, others)
 }
 
-/** Whether this is a pod with an account. Members' pods have none. */
+/** Whether this process runs in a pod with a service account. The members' pods have none. */
 function isInPod(env: Environment): boolean {
   const isPod = !env['KUBECONFIG'] && env['KUBERNETES_SERVICE_HOST'] !== undefined
   return isPod && existsSync(join(POD_ACCOUNT, 'token'))

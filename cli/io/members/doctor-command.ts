@@ -27,7 +27,10 @@ import type { ToolWorld } from '../tool.ts'
 import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import { withUnlisted } from './unlisted-observers.ts'
 
-/** A failing member may be slow, and so is the first answer of Apache's AdminServer. */
+/**
+ * How long to wait for an answer. A failing member may be slow, and so is the first answer of
+ * Apache's AdminServer.
+ */
 const ANSWER_MS = 5000
 
 export async function doctor(
@@ -109,7 +112,7 @@ async function examineListed(
   return { ...examined, certificate }
 }
 
-/** Uses only the AdminServer. */
+/** Examines a member, using only its AdminServer. */
 async function examine(
   status: MemberStatus,
   admin: string,
@@ -131,13 +134,18 @@ async function examine(
   return { status, admin, monitor, properties, outlook, isPurging, certificate: undefined }
 }
 
-/** Undefined without the text of a zoo.cfg. */
+/**
+ * Whether a zoo.cfg enables purging. Returns undefined if the value isn't the text of a zoo.cfg.
+ */
 function isPurgingIn(text: unknown): boolean | undefined {
   if (typeof text !== 'string') return undefined
   return Number(parseProperties(text).entries.get('autopurge.purgeInterval')) > 0
 }
 
-/** Sends nothing, so it need not trust the certificate: an expired one is what it looks for. */
+/**
+ * Reads the validity of a server's certificate. It sends no data, so it needn't trust the
+ * certificate, and can also find an expired one.
+ */
 function shownCertificate(place: HostPort, tls: TlsOptions): Promise<Validity | undefined> {
   const server = { ...place, address: place.host, name: printHostPort(place) }
   return new Promise(resolve => {

@@ -1,12 +1,12 @@
 /**
- * The state of all members from `/live` of one of them: one connection instead of several requests
- * to each member.
+ * Reads the state of all members from `/live` of one of them. That takes one connection instead of
+ * several requests to each member.
  */
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import type { Figure, Top } from '../../../lib/wire/top.ts'
 
 const FIRST_MESSAGE_MS = 2000
-/** A member reports once a second. */
+/** How long a silent feed is trusted. A member reports once a second. */
 const SILENCE_MS = 3000
 
 export class LiveFeed {
@@ -23,15 +23,15 @@ export class LiveFeed {
       try {
         this.#take(JSON.parse(String(data)) as LiveMessage)
       } catch {
-        // Another program has this port.
+        // The message isn't ours, so another program must be listening on this port.
         socket.close()
       }
     })
   }
 
   /**
-   * Tries these AdminServers in turn, `host:port`. Undefined: none has the stream, as with Apache's
-   * members and where the dashboard is disabled, or Node.js is older than 22.
+   * Connects to the first of these AdminServers (`host:port`) that offers the feed. Returns
+   * undefined if none does, as with Apache or a disabled dashboard, or if Node.js is older than 22.
    */
   static async open(admins: readonly string[]): Promise<LiveFeed | undefined> {
     if (!('WebSocket' in globalThis)) return undefined
@@ -43,7 +43,7 @@ export class LiveFeed {
     return undefined
   }
 
-  /** Undefined: the member does not report any more. */
+  /** The state of all members, or undefined if the feed has stopped. */
   get members(): readonly Member[] | undefined {
     const isSilent = performance.now() - this.#heardAtMs > SILENCE_MS
     if (isSilent) this.close()
@@ -51,7 +51,10 @@ export class LiveFeed {
     return [...this.#members.values()].sort((a, b) => a.id - b.id)
   }
 
-  /** One query at a time. Undefined: the member has no such query, or does not answer. */
+  /**
+   * Asks for the ranking, one query at a time. Returns undefined if the member doesn't support the
+   * query or doesn't answer.
+   */
   top(by: Figure, count: number): Promise<Top | undefined> {
     return new Promise(resolve => {
       const limit = setTimeout(() => resolve(undefined), SILENCE_MS)
@@ -77,7 +80,7 @@ export class LiveFeed {
   }
 }
 
-/** Resolves with the first message, or when there is none. */
+/** Resolves to true at the first message, and to false if none arrives. */
 function isReporting(socket: WebSocket): Promise<boolean> {
   return new Promise(resolve => {
     const limit = setTimeout(() => socket.close(), FIRST_MESSAGE_MS)

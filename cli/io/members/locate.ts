@@ -1,5 +1,5 @@
 /**
- * Finds the client address of members whose server lines do not tell it. Members on one machine
+ * Finds the client address of members whose server lines don't include one. Members on one machine
  * have different ports, so the answer at a guessed address may come from another member.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
@@ -14,15 +14,15 @@ export interface MemberAddress {
   readonly id: number | undefined
   readonly place: HostPort
   readonly isVoter: boolean
-  /** Its server line has no client port. */
+  /** True if the port is a guess, because the member's server line has no client port. */
   readonly isGuessed?: boolean
-  /** An answer from `place` says nothing about this member. */
+  /** True if the member wasn't found, so that an answer from `place` says nothing about it. */
   readonly isUnlocated?: boolean
 }
 
 const ADMIN_MS = 500
 const CONNECT_MS = 3000
-/** A session id has only this part of the id of its member. */
+/** A session id contains only these bits of its member's id. */
 const ID_MASK = 0xff
 
 interface Candidate {
@@ -99,7 +99,10 @@ async function identifyAll(
   return await Promise.all([...distinct.values()].map(place => identify(place, settings)))
 }
 
-/** `srvr` has no id, but each session id begins with that of its member, also in Apache. */
+/**
+ * Finds out which member answers at an address. `srvr` reports no id, but each session id begins
+ * with that of its member, on Apache too.
+ */
 async function identify(place: HostPort, { options }: Settings): Promise<Candidate> {
   const name = printHostPort(place)
   const tls = typeof options.tls === 'object' ? options.tls : undefined

@@ -7,13 +7,19 @@ import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
 import type { MemberAnswer } from '../../status.ts'
 
-/** A firewall before the AdminServer of a member that serves must not slow `zk status` much. */
+/**
+ * A short timeout for a member that serves, so that a firewall in front of its AdminServer doesn't
+ * slow `zk status` much.
+ */
 const SERVING_MS = 500
 const TEXT_MAX = 4000
 
 type Reports = Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
 
-/** `srvr` is '' if the client port has not answered, which a lack of memory can cause. */
+/**
+ * Collects a member's reports. `srvr` is '' if the client port has not answered, which a lack of
+ * memory can cause.
+ */
 export async function reportsOf(
   place: HostPort,
   adminPort: number,
@@ -56,14 +62,17 @@ export function problemsOf(
   }
 }
 
-/** `zabstate` has no id while a member does not serve, but `disks` has. */
+/**
+ * Finds the id of a member. While a member doesn't serve, only `disks` reports its id, and
+ * `zabstate` doesn't.
+ */
 async function idOfMember(admin: string): Promise<number | undefined> {
   const { id, voters } = readDisks((await askAdmin(admin, 'disks', SERVING_MS)) ?? {})
   // A standalone server has no voters, and no id.
   return voters.length === 0 ? undefined : id
 }
 
-/** `mntr` shows a full tree, if the whitelist has that word. */
+/** Detects a full tree with `mntr`, if the whitelist allows that command. */
 async function reportsOfMntr(
   place: HostPort,
   admin: string,

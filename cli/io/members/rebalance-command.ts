@@ -29,7 +29,7 @@ import { adminPortOf, ensembleStatus, portFor } from './members.ts'
 /** `host:port` of the AdminServer, by the id of its member. */
 type Admins = ReadonlyMap<number, string>
 
-/** The fullest member may be slow. */
+/** How long to wait for an answer. The member with the most clients may be slow. */
 const ANSWER_MS = 5000
 const OTHERS = 'name the other members with --members'
 const SUPER_USER =
@@ -115,7 +115,10 @@ async function findAdmins(
   return admins
 }
 
-/** Tries each port. Their order proves nothing, because members may list different observers. */
+/**
+ * Finds a member's AdminServer by trying each port. The order of the ports proves nothing, because
+ * members may list different observers.
+ */
 async function findAdmin(
   id: number,
   host: string,
@@ -126,7 +129,10 @@ async function findAdmin(
   return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
 }
 
-/** Observers need no server line, and by default those of the operator have none. */
+/**
+ * Finds the observers that are connected. They need no server line, and by default the operator's
+ * observers have none.
+ */
 async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
   const answers = await Promise.all(
     [...admins.values()].map(admin => askAdmin(admin, 'observers', ANSWER_MS)),
@@ -134,7 +140,10 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
   return answers.flatMap(answer => readObservers(answer ?? {}))
 }
 
-/** A member that does not count these sessions would also ignore the request to exempt them. */
+/**
+ * Returns the number of sessions with ephemeral znodes. A member that doesn't report it would also
+ * ignore the request to exempt them.
+ */
 function ephemeralOwners(id: number, monitor: Answer): number {
   const count = asNumber(monitor['load_ephemeral_owners'])
   if (count !== undefined) return count

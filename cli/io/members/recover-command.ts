@@ -40,11 +40,17 @@ import { adminAuth, adminsOf } from './member-commands.ts'
 import { askSrvr, findEnsemble, tlsOf } from './members.ts'
 
 const ANSWER_MS = 3000
-/** A recovery waits for the writes of the member's disk. */
+/** The timeout for a recovery, which waits for the member's disk writes. */
 const RECOVER_MS = 30_000
-/** Time for an election and for the snapshots of the other voters. */
+/**
+ * How long to wait until the members serve. That takes an election and a snapshot for each other
+ * voter.
+ */
 const SERVE_MS = 30_000
-/** A leader that has lost its followers serves until syncLimit, which is usually 10 s. */
+/**
+ * How long to wait for a leader to step down. After losing its followers, it serves until
+ * syncLimit, which is usually 10 s.
+ */
 const STEP_DOWN_MS = 15_000
 const POLL_MS = 200
 const RERUN_ADVICE = 'run `zk recover` to see the present state'
@@ -55,7 +61,7 @@ interface Answer {
   readonly own: MemberDisk
   readonly heard: readonly MemberDisk[]
   readonly voters: readonly PeerId[]
-  /** Members of version 0.2.0 have neither of these. */
+  /** Members of version 0.2.0 send neither this field nor the next. */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
 }
@@ -170,12 +176,12 @@ async function awaitLosers(
   }
 }
 
-/** Whether the argument lists AdminServers, and is no zoo.cfg. */
+/** Whether the argument is a list of AdminServers rather than a zoo.cfg. */
 function isList(where: string | undefined): boolean {
   return where !== undefined && /:\d+$/.test(where) && !existsSync(where)
 }
 
-/** `members`: undefined if only the AdminServers are known. */
+/** Asks all members for their disks. `members` is undefined if only the AdminServers are known. */
 async function viewOf(
   admins: readonly string[],
   members: readonly MemberAddress[] | undefined,
@@ -222,7 +228,10 @@ function serverOf(
   return { id, address, mode, isApache: mode !== undefined && !version.includes('-zkcluster') }
 }
 
-/** Undefined for Apache's members, standalone members and those of version 0.1.0. */
+/**
+ * Asks one member for `disks`. Returns undefined for Apache's members, standalone servers and
+ * version 0.1.0.
+ */
 async function ask(url: string): Promise<Answer | undefined> {
   const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
   const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): MemberDisk[] => {
@@ -241,7 +250,10 @@ function stateOf({ isServing, isLeader, isConflict, isChosen }: DisksAnswer): Me
   return isChosen ? 'chosen, no quorum' : 'no leader'
 }
 
-/** What a member says about its own disk is newer than what others have heard. */
+/**
+ * Merges the disks from all answers. A member's own report is newer than what others have heard of
+ * it, so it wins.
+ */
 function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
   const all = [...answers.flatMap(({ heard }) => heard), ...answers.map(({ own }) => own)]
   return [...new Map(all.map(disk => [disk.member, disk])).values()].sort(
@@ -249,7 +261,10 @@ function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
   )
 }
 
-/** A member that shows no disk may be the one that waits for a decision. */
+/**
+ * Suggests the next step. It mentions members that report no disk, because one of them may be
+ * waiting for the decision.
+ */
 function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
   const { answers, disks } = view
   const unseen = [...new Set([...listed, ...answers.flatMap(({ voters }) => voters)])].filter(
@@ -283,7 +298,10 @@ function chosenOf(
   throw new CommandError(`member ${member} must lead, so it needs a vote`, `add --voters ${voters}`)
 }
 
-/** For a dry run. In a real one the chosen member checks the ids, by its own server lines. */
+/**
+ * Checks the voter ids in a dry run. In a real run, the chosen member checks them against its own
+ * server lines.
+ */
 function checkListed(
   voters: readonly PeerId[],
   listed: readonly PeerId[],
@@ -303,7 +321,10 @@ function checkListed(
   )
 }
 
-/** A member that is cut off does not know that Apache's members serve, so `zk` asks them too. */
+/**
+ * Refuses a recovery that isn't allowed. `zk` also asks Apache's members, because a member that is
+ * cut off doesn't know that they serve.
+ */
 function checkRecoveryAllowed(
   { own, voters, recoveryRefusal }: Answer,
   servers: readonly Server[],
@@ -335,7 +356,7 @@ async function order(
   throw new CommandError(`the member refuses: ${String(error)}`, isAuth ? hint : undefined)
 }
 
-/** Throws if the member comes to serve another history than the chosen one. */
+/** Whether a member serves by now. Throws if it serves a different history than the chosen one. */
 async function serves({ url }: Answer): Promise<boolean> {
   let identity: bigint | undefined
   for (

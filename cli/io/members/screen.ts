@@ -1,17 +1,23 @@
-/** A terminal that shows one changing page. It is restored at the end, however that comes. */
+/** A terminal that shows one changing page. The terminal is restored however the program ends. */
 import type { ReadStream, WriteStream } from 'node:tty'
 import { shownText } from '../../../lib/base/shown.ts'
 import type { Size } from '../../top.ts'
 
 const ESC = '\x1b['
-/** The second page of the terminal, without a cursor. What was on the first one stays. */
+/**
+ * Switches to the terminal's alternate screen and hides the cursor. The normal screen keeps its
+ * content.
+ */
 const OPEN = `${ESC}?1049h${ESC}?25l`
 const CLOSE = `${ESC}?25h${ESC}?1049l`
 const HOME = `${ESC}H`
 const CLEAR_LINE = `${ESC}K`
 const CLEAR_BELOW = `${ESC}J`
 
-/** q, Ctrl-C, Ctrl-D, Escape. An arrow key sends more than Escape. */
+/**
+ * The keys that end the program: q, Ctrl-C, Ctrl-D and Escape. Arrow keys don't match, because they
+ * send more than Escape.
+ */
 const END_KEYS: ReadonlySet<string> = new Set(['q', 'Q', '\x03', '\x04', '\x1b'])
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
@@ -61,7 +67,7 @@ export class Screen {
     this.#output.write(HOME + text + CLEAR_BELOW)
   }
 
-  /** The last page stays on the terminal. */
+  /** Restores the terminal, and leaves the last page visible on it. */
   close(): void {
     for (const signal of SIGNALS) process.off(signal, this.#stop)
     if (this.#hasKeys) {

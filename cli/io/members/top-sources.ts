@@ -21,9 +21,9 @@ import {
 import { askState, findUnlisted, type UnlistedObserver } from './unlisted-observers.ts'
 
 export interface TopSource {
-  /** The present loads. The first ones have no rates. */
+  /** Returns the current load of each member. The first result has no rates yet. */
   loads(): Promise<readonly MemberLoad[]>
-  /** The clients and paths since the last call, which must be recent. */
+  /** Returns the busiest clients and paths since the previous call, which must have been recent. */
   ranking(by: Figure, count: number): Promise<Top>
   /** Searches for members that have joined. Rejects if none can be found. */
   search(signal: AbortSignal): Promise<void>
@@ -76,7 +76,7 @@ export async function serverSource(
     loads: async () => {
       const members = live()
       if (members === undefined) return await query()
-      // A server without an ensemble does not know its address.
+      // A standalone server doesn't report its own address.
       const server = ensemble.members.map(({ place }) => printHostPort(place))[0] ?? ''
       return loadsOfMembers(members, server)
     },

@@ -20,7 +20,7 @@ const INTERVAL_S = '1'
 const INTERVAL_MAX_S = 3600
 const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
-/** Clients and paths are measured for at most the end of a longer interval. */
+/** With a longer interval, clients and paths are measured only during this much of its end. */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 
@@ -79,7 +79,8 @@ export async function top(
   } catch (error) {
     screen.close()
     if (!screen.ended.aborted) throw error
-    // Pending requests to unreachable members would keep the process running for seconds.
+    // Exit explicitly, because pending requests to unreachable members would keep the process
+    // running for seconds.
     process.exit()
   }
 }

@@ -19,13 +19,17 @@ import { behindOf, type EnsembleStatus, type MemberStatus } from '../../status.t
 import { problemsOf } from './member-reports.ts'
 import { portFor } from './members.ts'
 
-/** A firewall before the AdminServers must not slow `zk status` much. */
+/**
+ * A short timeout, so that a firewall in front of the AdminServers doesn't slow `zk status` much.
+ */
 const STATUS_MS = 1000
 
 export interface UnlistedObserver {
   readonly id: number
   readonly host: string
-  /** `host:port`. Undefined if no AdminServer on its host has answered with its id. */
+  /**
+   * The `host:port` of its AdminServer, or undefined if none on its host has answered with its id.
+   */
   readonly admin: string | undefined
 }
 
@@ -49,7 +53,10 @@ export async function findUnlisted(
   )
 }
 
-/** While an observer synchronises, only `disk` has its id. */
+/**
+ * Returns the id of the member at an AdminServer. While an observer synchronises, only `disk`
+ * reports its id.
+ */
 async function idAt(admin: string, limitMs: number): Promise<number | undefined> {
   const state = await askAdmin(admin, 'zabstate', limitMs)
   if (state === undefined) return undefined

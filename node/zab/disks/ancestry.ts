@@ -1,8 +1,8 @@
 /**
- * Whether the history of a learner is a prefix of its leader's. Zxids alone do not prove it: an
- * ensemble that was started afresh or restored from an old copy numbers its transactions as before.
- * So zkcluster members compare the checksum of one transaction before a DIFF or TRUNC begins.
- * Apache members send no checksum; with them the digest in the next transaction shows the
+ * Checks whether the history of a learner is a prefix of its leader's. Zxids alone do not prove it:
+ * an ensemble that was started afresh or restored from an old copy numbers its transactions as
+ * before. So zkcluster members compare the checksum of one transaction before a DIFF or TRUNC
+ * begins. Apache members send no checksum; with them the digest in the next transaction shows the
  * difference.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
@@ -15,7 +15,7 @@ import { acknowledgedOf, lacksAcknowledged } from './verdict.ts'
 
 /** The newest transaction of a leader that its learner may also have. */
 export interface CommonPoint {
-  /** UNUSED_ZXID: the leader does not remember that far back. */
+  /** Its zxid, or UNUSED_ZXID if the leader's history doesn't reach back that far. */
   readonly zxid: Zxid
   readonly entry: Uint8Array | undefined
 }
@@ -31,7 +31,7 @@ export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoin
   return { zxid, entry: entryAt(history, zxid) }
 }
 
-/** A transaction as it stands in the log, if the history remembers it. */
+/** Returns a transaction's log entry, if the history still has it in memory. */
 export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
   const index = history.indexAfter(zxid) - 1
   return index < 0 || history.zxidAt(index) !== zxid ? undefined : history.at(index).bytes
@@ -43,7 +43,7 @@ export interface AncestryEvidence {
   /** See `OwnDisk.hasNoRecord`. */
   readonly hasNoRecord: boolean
   readonly leaderId: bigint
-  /** Version 0.1.0 sends no report. */
+  /** The leader's disk report, which version 0.1.0 doesn't send. */
   readonly leader: DiskReport | undefined
   /** The newest zxid that both histories have, or UNUSED_ZXID. */
   readonly common: Zxid
@@ -60,7 +60,7 @@ export type AncestryFinding =
   | 'would truncate writes that may be committed'
   | 'no write is at risk'
 
-/** The first rule that applies decides. */
+/** Judges what following the leader would mean. The first rule that applies decides. */
 export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
   const { common, hasNoRecord, isSameTxn, leader, own } = evidence
   const isTruncated = (zxid: Zxid): boolean =>
@@ -98,7 +98,10 @@ export function holdsLastWrite(
   return contains(leader.terms, terms, lastWrite) === true
 }
 
-/** The leader has another identity, and neither the checksum nor the terms show a common past. */
+/**
+ * Whether the leader has a different ensemble id, and neither the checksum nor the terms show a
+ * common past.
+ */
 function isUnproven(evidence: AncestryEvidence): boolean {
   const { common, isSameTxn, leaderId, own } = evidence
   if (!isConfirmed(own.ensembleId) || !areDifferentIds(leaderId, own.ensembleId)) return false

@@ -10,7 +10,7 @@ const REMEDY =
 /** The last millisecond that a Date can hold. */
 const TIME_MAX_MS = 8.64e15
 
-/** `what` is a sentence without its full stop. */
+/** Builds the question for an administrator. `what` is a sentence without its full stop. */
 export function questionText(what: string, disks: Disks): string {
   const held = [...disks].sort(([a], [b]) => a - b).map(([id, disk]) => diskText(id, disk))
   return `${what}. On disk: ${held.join('; ')}. ${REMEDY}`
@@ -24,7 +24,7 @@ function diskText(id: number, disk: DiskReport): string {
   return `member ${id} has ${znodes} up to zxid ${hex(disk.last)}${written}`
 }
 
-/** ISO 8601; undefined: unknown. */
+/** The time of the last write in ISO 8601, or undefined if it is unknown. */
 export function lastWriteTime({ lastWriteMs }: DiskReport): string | undefined {
   if (!(lastWriteMs > 0 && lastWriteMs <= TIME_MAX_MS)) return undefined
   return new Date(lastWriteMs).toISOString()
@@ -53,7 +53,10 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
   )
 }
 
-/** A member that keeps the voters of a recovery would lead an empty tree, and spread it. */
+/**
+ * Explains how to give up a member's data. A member that kept the voters of a recovery would lead
+ * with an empty tree, and spread that tree to the others.
+ */
 export function giveUpText(whom: string): string {
   return (
     `To give it up, stop ${whom}, and reset both its data and its list of members as ` +

@@ -5,12 +5,14 @@
  * choose another identity. The lowest bit is set once the identity is final.
  */
 
-/** No identity: Apache members, and members that never had a zkcluster leader. */
+/**
+ * The id of members that have none: Apache members, and members that never had a zkcluster leader.
+ */
 export const NO_ID = 0n
 
 const CONFIRMED = 1n
 
-/** An identity that is not final, from a former one or from a random number. */
+/** Makes an id that isn't final yet, from a former id or a random number. */
 export function proposedId(id: bigint): bigint {
   return id & ~CONFIRMED
 }
@@ -23,17 +25,17 @@ export function isConfirmed(id: bigint): boolean {
   return (id & CONFIRMED) !== 0n
 }
 
-/** Whether both are known to be of one ensemble. */
+/** Whether both ids are known to belong to the same ensemble. */
 export function isSameEnsemble(a: bigint, b: bigint): boolean {
   return isConfirmed(a) && isConfirmed(b) && a === b
 }
 
-/** Whether both are known to be of different ensembles. */
+/** Whether the ids are known to belong to different ensembles. */
 export function isForeign(a: bigint, b: bigint): boolean {
   return isConfirmed(a) && isConfirmed(b) && a !== b
 }
 
-/** Whether both are identities, final or not, and differ. */
+/** Whether both ids are set and differ, whether or not they are final. */
 export function areDifferentIds(a: bigint, b: bigint): boolean {
   return a !== NO_ID && b !== NO_ID && proposedId(a) !== proposedId(b)
 }

@@ -1,6 +1,6 @@
 /**
- * Members that name other voters than this member, without a reconfig that leads to them
- * (consensus.md "Two ensembles").
+ * Tracks members that claim a different set of voters than this member, although no reconfig leads
+ * to that set (consensus.md "Two ensembles").
  *
  * Members that start from a static file give it the version of their first epoch, with the counter
  * 0. That version is above every reconfig that they have forgotten, so it proves nothing. The disk
@@ -11,7 +11,7 @@ import type { Notification } from '../../../lib/wire/notification.ts'
 import { hasSameVoters, type Members, parseConfig } from '../members.ts'
 import { isQuorum, quorumRule } from '../quorum.ts'
 
-/** Larger than any ensemble. */
+/** The most members that are tracked, which is more than any ensemble has. */
 const CLAIMS_MAX = 1024
 
 export class OtherVoters {
@@ -25,16 +25,19 @@ export class OtherVoters {
     this.#members = members
   }
 
-  /** The members whose votes and configuration do not count, ascending. */
+  /** The members whose votes and configuration are ignored, sorted by id. */
   get ignored(): readonly PeerId[] {
     return [...this.#claims.keys()].filter(id => this.isIgnored(id)).sort((a, b) => a - b)
   }
 
-  /** `isNew`: this member holds no transaction. */
+  /**
+   * Records the configuration that a member claims. `isNew` says that this member holds no
+   * transaction.
+   */
   hear(from: PeerId, { config: text, disk }: Notification, isNew: boolean): void {
     const { isReconfigEnabled, proven } = this.#members
     this.#claims.delete(from)
-    // The file of a member that joins is only a list of members to ask.
+    // For a new member, the configuration file only lists the members to ask.
     if (!isReconfigEnabled || (isNew && proven.version === 0n)) return
     const config = parseConfig(text ?? '')
     if (config === undefined || hasSameVoters(config, proven)) return
@@ -43,7 +46,10 @@ export class OtherVoters {
     if (this.#claims.size < CLAIMS_MAX) this.#claims.set(from, config.version)
   }
 
-  /** A static configuration counts once the committed voters have no quorum without its members. */
+  /**
+   * Whether a member's claim is ignored. A static configuration is accepted only once the committed
+   * voters have no quorum without its members.
+   */
   isIgnored(id: PeerId): boolean {
     const { committed, proven } = this.#members
     const version = this.#claims.get(id)
@@ -56,7 +62,7 @@ export class OtherVoters {
     this.#refuted.add(version)
   }
 
-  /** The connection to this member has ended. */
+  /** Forgets a member's claim when the connection to it has ended. */
   forget(id: PeerId): void {
     this.#claims.delete(id)
   }

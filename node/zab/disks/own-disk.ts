@@ -1,6 +1,6 @@
 /**
- * What this member knows about its own disk beside the log: epochs, identity, the last commit, and
- * whether the data can be trusted. Each change is a transition that asserts what it expects.
+ * What this member knows about its own disk apart from the log: epochs, identity, the last commit,
+ * and whether the data can be trusted. Each change is a transition that asserts what it expects.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
@@ -10,33 +10,35 @@ import type { DurableState, TreeFacts } from '../inputs.ts'
 import { confirmedId, NO_ID } from './ensemble-id.ts'
 import { endingAt } from './terms.ts'
 
-/** The next synchronisation must be a snapshot. */
+/** Records that the next synchronisation must use a snapshot. */
 export interface Resync {
-  /** The snapshot replaces the data only if it turns out to continue it. */
+  /** If true, the snapshot replaces the data only if it turns out to continue it. */
   readonly isOnTrial: boolean
-  /** Why the data is set aside first; undefined: it holds nothing of value. */
+  /** Why the data must be set aside first, or undefined if it holds nothing of value. */
   readonly setAside: string | undefined
 }
 
 export class OwnDisk {
   readonly #history: History
   readonly #isEmptyTrusted: boolean
-  /** Never below `#currentEpoch`. */
+  /** The last promised epoch, which is never below `#currentEpoch`. */
   #acceptedEpoch = 0
   #currentEpoch = 0
   #ensembleId = NO_ID
   #recovery: Recovery | undefined = undefined
-  /** Above the end of the log only while the disk is incomplete. */
+  /** The last known commit. It is beyond the end of the log only while the disk is incomplete. */
   #committed = NO_ZXID
-  /** The disk has lost transactions that it held. */
+  /** True if the disk has lost transactions that it held. */
   #isIncomplete = false
-  /** Counts while the disk is incomplete. */
+  /** A transaction after a hole in the log. It matters only while the disk is incomplete. */
   #holeUpTo: Zxid | undefined = undefined
-  /** Another voter holds transactions, so the ensemble is not new. */
+  /** True if another voter holds transactions, so the ensemble is not new. */
   #hasSeenHistory = false
-  /** Every other voter was heard in this election, so the best remaining history is known. */
+  /**
+   * True if every other voter was heard in this election, so the best remaining history is known.
+   */
   #hasHeardAll = false
-  /** A recovery at another member has accepted what this disk has lost. */
+  /** True if a recovery at another member has accepted what this disk has lost. */
   #isLossAccepted = false
   #isRecoverySuspended = false
   #resync: Resync | undefined = undefined
@@ -44,7 +46,7 @@ export class OwnDisk {
   /** The last epoch in which a snapshot replaced a wrong tree. */
   #repairedEpoch = -1
 
-  /** `isEmptyTrusted`: see `ZabOptions`. */
+  /** `ZabOptions` explains `isEmptyTrusted`. */
   constructor(history: History, isEmptyTrusted: boolean) {
     this.#history = history
     this.#isEmptyTrusted = isEmptyTrusted
@@ -58,7 +60,7 @@ export class OwnDisk {
     return this.#currentEpoch
   }
 
-  /** Identity of the ensemble that the data belongs to; 0: unknown. */
+  /** The id of the ensemble that the data belongs to, or 0 if it is unknown. */
   get ensembleId(): bigint {
     return this.#ensembleId
   }
@@ -67,7 +69,9 @@ export class OwnDisk {
     return this.#recovery
   }
 
-  /** A person has chosen this disk, and no quorum has begun an epoch with it yet. */
+  /**
+   * Whether an administrator has chosen this disk, and no quorum has begun an epoch with it yet.
+   */
   get isChosen(): boolean {
     return this.#recovery?.epoch === this.#currentEpoch
   }
@@ -95,32 +99,38 @@ export class OwnDisk {
   }
 
   /**
-   * The disk does not tell what it held before: it is new, or its files are in Apache's format. So
-   * it may have lost transactions, and any that it has may have been committed.
+   * Whether the disk has no record of what it held before, because it is new or its files are in
+   * Apache's format. So it may have lost transactions, and any that it has may have been committed.
    */
   get hasNoRecord(): boolean {
     return this.#ensembleId === NO_ID && this.#committed === NO_ZXID
   }
 
   /**
-   * No transaction, and never synchronised with any leader. Without a record the epoch files prove
-   * nothing: they may have outlived the log.
+   * Whether the disk has no transaction and was never synchronised with a leader. Without a record
+   * the epoch files prove nothing: they may have outlived the log.
    */
   get #isEmpty(): boolean {
     return this.#history.last === 0n && (this.#currentEpoch === 0 || this.hasNoRecord)
   }
 
-  /** Empty, and not marked as new (`initialize`): the disk may have been replaced. */
+  /**
+   * Whether the disk is empty without being marked as new (`initialize`), so that it may have been
+   * replaced.
+   */
   get isUnprovenEmpty(): boolean {
     return this.#isEmpty && !this.#isEmptyTrusted
   }
 
-  /** A voter that cannot be reached yet may hold data that this disk has lost. */
+  /** Whether a voter that cannot be reached yet may hold data that this disk has lost. */
   get mayHaveLostData(): boolean {
     return (this.#isEmpty || this.hasNoRecord) && !this.#hasHeardAll && !this.#isLossAccepted
   }
 
-  /** This member may help a member with history to lead, but must not stand itself. */
+  /**
+   * Whether the disk was evidently replaced. Such a member may help to elect one that has history,
+   * but must not become the leader itself.
+   */
   get isReplaced(): boolean {
     return this.#hasSeenHistory && this.isUnprovenEmpty
   }
@@ -138,15 +148,15 @@ export class OwnDisk {
   }
 
   /**
-   * The current epoch as other members are told. If the log has lost transactions, the epoch files
-   * may be newer than the log, so the epoch of the last transaction is used.
+   * The current epoch that this member reports to others. If the log has lost transactions, the
+   * epoch files may be newer than the log, so the epoch of the last transaction is used.
    */
   get statedEpoch(): number {
     const isLost = this.#isIncomplete || this.isUnprovenEmpty
     return isLost ? epochOf(this.#history.last) : this.#currentEpoch
   }
 
-  /** The end of the log as other members are told; -1 if this member has no vote. */
+  /** The last zxid that this member reports to others, which is -1 if it has no vote. */
   get statedLast(): Zxid {
     return this.isBlank ? zxid(-1n) : this.#history.last
   }
@@ -162,7 +172,10 @@ export class OwnDisk {
     return { terms: endingAt(this.#history.terms, last), recovery: this.#recovery }
   }
 
-  /** Transactions that the tree does not contain yet count as changes of znodes. */
+  /**
+   * Builds the disk report. Transactions that the tree doesn't contain yet count as changes to
+   * znodes.
+   */
   report(tree: TreeFacts): Omit<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const { last, terms } = this.#history
     // A standalone member commits what it logs, and a leader all terms before its own.
@@ -206,31 +219,43 @@ export class OwnDisk {
     this.#hasHeardAll = false
   }
 
-  /** Another voter holds transactions. Returns whether this member loses its vote by that. */
+  /**
+   * Records that another voter holds transactions. Returns whether this member loses its vote as a
+   * result.
+   */
   seeHistory(): boolean {
     const wasBlank = this.isBlank
     this.#hasSeenHistory = true
     return this.isBlank && !wasBlank
   }
 
-  /** Every other voter has reported the end of its log, so no better history can appear. */
+  /**
+   * Records that every other voter has reported the end of its log, so no better history can
+   * appear.
+   */
   hearAll(): void {
     invariant(this.isBlank, 'only a member without a vote waits for all voters')
     this.#hasHeardAll = true
   }
 
-  /** Holds until a leader has synchronised this member. */
+  /**
+   * Records that a recovery has accepted this disk's loss. That holds until a leader has
+   * synchronised this member.
+   */
   acceptLoss(): void {
     this.#isLossAccepted = true
   }
 
-  /** The promise for `epoch` is durable. */
+  /** Records that the promise for `epoch` is durable. */
   accept(epoch: number): void {
     invariant(epoch > this.#acceptedEpoch, 'a member promises each epoch once', () => ({ epoch }))
     this.#acceptedEpoch = epoch
   }
 
-  /** It is durable that this disk has the history of the leader of `epoch`, which may be itself. */
+  /**
+   * Records that this disk durably has the history of the leader of `epoch`, which may be this
+   * member.
+   */
   enter(epoch: number, ensembleId: bigint, recovery: Recovery | undefined): void {
     invariant(epoch <= this.#acceptedEpoch, 'an epoch is accepted before it begins')
     const isAnotherHistory = this.#resync !== undefined || ensembleId !== this.#ensembleId
@@ -243,7 +268,10 @@ export class OwnDisk {
     this.#resync = undefined
   }
 
-  /** A person has accepted this history as it is. `load` brings the epochs that were written. */
+  /**
+   * Records that an administrator has accepted this history as it is. The new epochs arrive with
+   * the next `load`.
+   */
   recover(ensembleId: bigint, recovery: Recovery): void {
     invariant(recovery.epoch > this.#acceptedEpoch, 'a recovery takes an epoch of its own')
     if (this.#committed > this.#history.last) this.#committed = this.#history.last
@@ -254,22 +282,29 @@ export class OwnDisk {
   }
 
   /**
-   * Apache's members have gone on without this chosen disk. With its high epoch it would win their
-   * next election and undo their writes, so it does not stand until a person decides again.
+   * Suspends a recovery after Apache's members have continued without the chosen disk. With its
+   * high epoch it would win their next election and undo their writes, so it isn't a candidate
+   * until an administrator decides again.
    */
   suspendRecovery(): void {
     invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
     this.#isRecoverySuspended = true
   }
 
-  /** An established leader has this identity, so it becomes final. Returns whether that is new. */
+  /**
+   * Makes the ensemble id final, because an established leader has it. Returns whether it wasn't
+   * final before.
+   */
   confirmIdentity(): boolean {
     const former = this.#ensembleId
     this.#ensembleId = confirmedId(former)
     return this.#ensembleId !== former
   }
 
-  /** What an established leader has delivered is committed. Returns whether that is new. */
+  /**
+   * Records that everything an established leader has delivered is committed. Returns whether the
+   * commit point has advanced.
+   */
   commit(delivered: Zxid): boolean {
     invariant(delivered <= this.#history.last, 'a commit is in the log')
     if (delivered <= this.#committed) return false
@@ -277,17 +312,26 @@ export class OwnDisk {
     return true
   }
 
-  /** A reason to set the data aside stands until the data is replaced. */
+  /**
+   * Requires a snapshot at the next synchronisation. A reason to set the data aside remains until
+   * the data is replaced.
+   */
   requireSnapshot({ isOnTrial, setAside }: Resync): void {
     this.#resync = { isOnTrial, setAside: this.#resync?.setAside ?? setAside }
   }
 
-  /** The data stays as it is, because this member leaves the leader whose snapshot was on trial. */
+  /**
+   * Keeps the data as it is, because this member is leaving the leader whose snapshot it wanted to
+   * examine.
+   */
   endTrial(): void {
     if (this.#resync?.isOnTrial === true) this.#resync = undefined
   }
 
-  /** Returns false if a snapshot has repaired the tree in this epoch already. */
+  /**
+   * Requests a snapshot to repair the tree. Returns false if that has already been done in this
+   * epoch.
+   */
   repairTree(epoch: number, reason: string): boolean {
     if (this.#repairedEpoch === epoch) return false
     this.#repairedEpoch = epoch
@@ -295,7 +339,10 @@ export class OwnDisk {
     return true
   }
 
-  /** Undefined: the leader's epoch admits this member again. */
+  /**
+   * Records the epoch in which this member can only observe. Pass undefined once the leader's epoch
+   * admits it again.
+   */
   observe(epoch: number | undefined): void {
     invariant((epoch ?? -1) < this.#acceptedEpoch, 'a voter observes only below its promise')
     this.#observedEpoch = epoch

@@ -1,4 +1,7 @@
-/** What follows from a person's decision that the data of this member is right (`zk recover`). */
+/**
+ * Plans a recovery, which is an administrator's decision that this member's data is the right
+ * history (`zk recover`).
+ */
 import { type Membership, memberOf, votersOf } from '../../../lib/wire/config-string.ts'
 import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
 import {
@@ -17,7 +20,10 @@ import { giveUpText, named } from './disk-text.ts'
 import { NO_ID, proposedId } from './ensemble-id.ts'
 import type { Disks } from './verdict.ts'
 
-/** Identities that a recovery names. Those of older recoveries are forgotten first. */
+/**
+ * The most ensemble ids that a recovery lists as replaced. Those of older recoveries are forgotten
+ * first.
+ */
 const REPLACED_MAX = 32
 
 export interface RecoveryPlan {
@@ -26,16 +32,19 @@ export interface RecoveryPlan {
   readonly membership: Membership
 }
 
-/** What the chosen member knew when it got the order. */
+/** What the chosen member knew when it received the command. */
 export interface Situation {
   readonly heard: readonly DiskReport[]
-  /** It led a quorum. */
+  /** True if it was leading a quorum. */
   readonly isLeading: boolean
-  /** It had looked for a leader, and reached no member that has one. */
+  /** True if it had looked for a leader, and reached no member that has one. */
   readonly isCutOff: boolean
 }
 
-/** Only a leader that keeps its voters is known to hold the znode of every lock. */
+/**
+ * Whether sessions survive the recovery. Only a leader that keeps all its voters is sure to have
+ * the znode of every lock.
+ */
 export function keepsSessions(
   isLeading: boolean,
   former: readonly PeerId[],
@@ -57,8 +66,9 @@ export function mustEndSessions({ recovery, terms }: Lineage): boolean {
 }
 
 /**
- * Stands for what a person was shown of this member, whose disk is the first. It changes with every
- * recovery that the member hears of, but not with the writes that it serves.
+ * Returns a token for the state that an administrator was shown. This member's disk must come
+ * first. It changes with every recovery that the member hears of, but not with the writes that it
+ * serves.
  */
 export function stateToken(disks: Disks, isServing: boolean): string {
   const [own] = disks.values()
@@ -66,7 +76,7 @@ export function stateToken(disks: Disks, isServing: boolean): string {
   return [hex(own?.ensembleId ?? NO_ID), recovered, isServing ? 'serves' : own?.last].join('.')
 }
 
-/** `ids`: Apache members that can serve without `me`. */
+/** The refusal for a recovery while the Apache members `ids` can serve without `me`. */
 export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
     `Apache ZooKeeper ignores a recovery, and would keep serving its own data on ${named(ids)}. ` +
@@ -75,7 +85,7 @@ export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   )
 }
 
-/** Why `me` cannot lead with these voters; undefined: it can. */
+/** Returns why `me` can't lead with these voters, or undefined if it can. */
 export function recoveryRefusal(
   me: PeerId,
   voters: readonly PeerId[] | undefined,
@@ -131,8 +141,9 @@ export function planRecovery(
 }
 
 /**
- * The members with the roles of a recovery. They stay as they are if no role changes, or if zoo.cfg
- * lists none of its voters any more. Groups and weights are for the former voters, so they end.
+ * Applies the roles of a recovery to a configuration. Nothing changes if the roles are the same, or
+ * if zoo.cfg no longer lists any of the recovery's voters. Groups and weights are dropped, because
+ * they were meant for the former voters.
  */
 export function withRoles(membership: Membership, recovery: Recovery | undefined): Membership {
   if (recovery === undefined) return membership

@@ -31,11 +31,14 @@ interface Refusal {
 export class Survey {
   readonly #members: Members
   /**
-   * A report outlives its sender. Otherwise a member that stops during a conflict would leave the
-   * decision to the others.
+   * The reports by member, which are kept even after their sender has gone. Otherwise a member that
+   * stops during a conflict would leave the decision to the others.
    */
   readonly #reports = new Map<PeerId, DiskReport>()
-  /** Without this record the member would connect to a leader that it refuses again and again. */
+  /**
+   * The leaders that this member has refused. Without this record, it would keep connecting to
+   * them.
+   */
   readonly #refusals = new Map<PeerId, Refusal>()
   /**
    * Members that are known to have the same disk as when this member or its leader synchronised
@@ -58,7 +61,7 @@ export class Survey {
     return this.#question
   }
 
-  /** This member has refused a leader, or has met a member of another ensemble. */
+  /** Whether this member has refused a leader, or has met a member of another ensemble. */
   get hasConflicts(): boolean {
     return this.#refusals.size > 0 || this.#foreignMembers.size > 0
   }
@@ -76,9 +79,9 @@ export class Survey {
   }
 
   /**
-   * Whether the sender is a member of another ensemble, which a wrong address has reached. A
-   * foreign disk in one of our own members is not: that is a conflict of histories. Version 0.1.0
-   * sends no report, and ignores every member with another identity.
+   * Whether the sender is a member of another ensemble, which a wrong address has reached. One of
+   * our own members with a foreign disk doesn't count, because that is a conflict of histories.
+   * Version 0.1.0 sends no report, and ignores every member with another identity.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
@@ -96,10 +99,11 @@ export class Survey {
     return this.#foreignMembers.has(id)
   }
 
-  /** Undefined: an Apache member has that id now. */
+  /** Stores a member's report. Undefined means that an Apache member now has that id. */
   hear(from: PeerId, report: DiskReport | undefined): void {
     this.#foreignMembers.delete(from)
-    // A recovery leaves the end of the log as it is, by which a refused candidate is known.
+    // Forget a refusal after a recovery. Refused candidates are recognised by the end of their log,
+    // which a recovery doesn't change.
     const known = this.#reports.get(from)?.recovery?.epoch ?? 0
     if ((report?.recovery?.epoch ?? 0) > known) this.#refusals.delete(from)
     if (report === undefined) this.#reports.delete(from)
@@ -136,14 +140,17 @@ export class Survey {
     this.#question = question
   }
 
-  /** A person has decided, here or at another member. Every member gets to hear of it. */
+  /**
+   * Records that an administrator has chosen a history, here or at another member. The decision
+   * reaches every member.
+   */
   onRecovery(): void {
     this.#refusals.clear()
     this.#question = undefined
     this.#isStarting = true
   }
 
-  /** This member serves, so its data is that of its ensemble. */
+  /** Records that this member serves, which shows that its data is that of its ensemble. */
   onServing(): void {
     this.#refusals.clear()
     this.#question = undefined
@@ -151,8 +158,9 @@ export class Survey {
   }
 
   /**
-   * The members that followed the leader have other disks by now than they reported. A recovery
-   * that replaces `own` stays known, or a lone voter would elect itself again at once.
+   * Forgets the reports of the members that followed the leader, because their disks have changed
+   * since. A recovery that replaces `own` stays known, or a lone voter would elect itself again at
+   * once.
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {
@@ -168,14 +176,17 @@ export class Survey {
     this.#sameDisks.add(id)
   }
 
-  /** Undefined: those of all members. */
+  /** Stops assuming that a member's disk is unchanged. Undefined applies to all members. */
   doubtDisk(id: PeerId | undefined): void {
     if (id === undefined) this.#sameDisks.clear()
     else this.#sameDisks.delete(id)
   }
 }
 
-/** A member may name itself by the address of all interfaces. */
+/**
+ * Whether two configurations give a member different addresses. A wildcard matches any host,
+ * because a member may use it for itself.
+ */
 function hasOtherAddresses(theirs: Membership, ours: Membership): boolean {
   return theirs.members.some(({ id, addresses }) => {
     const known = memberOf(ours, id)?.addresses ?? addresses

@@ -9,7 +9,7 @@ import { Reader } from '../../../lib/wire/reader.ts'
 import { checksumOf, headerOf } from '../../../lib/wire/records/txn-identity.ts'
 import type { Entry } from '../inputs.ts'
 
-/** Every vote carries the terms. Older ones are forgotten. */
+/** The most terms that are kept, because every vote carries them. Older ones are forgotten. */
 const TERMS_MAX = 64
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
 const TIME_OFFSET = 20
@@ -27,7 +27,7 @@ export function endingAt(terms: Terms, last: Zxid): Terms {
   return [...terms.slice(0, terms.indexOf(term)), { ...term, last }]
 }
 
-/** `first` follows `previous`, and begins a term. */
+/** Adds the term that begins with the entry `first`, which follows the zxid `previous`. */
 export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
   const before = endingAt(terms, previous).filter(({ last }) => epochOf(last) < epochOf(first.zxid))
   const time = new Reader(first.bytes.subarray(TIME_OFFSET))
@@ -55,7 +55,10 @@ export function withPast(own: Terms, record: Terms): Terms {
   )
 }
 
-/** Whether both began one epoch with different transactions. No leader of one ensemble does. */
+/**
+ * Whether two histories began the same epoch with different transactions, which can't happen within
+ * one ensemble.
+ */
 export function areDifferent(a: Terms, b: Terms): boolean {
   return a.some(term => isSameTerm(term, termOf(b, term.last)) === false)
 }
@@ -66,7 +69,7 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
 
 /**
  * Whether the history of `terms` contains the transaction `zxid` of the history of `source`.
- * Undefined: the terms do not tell.
+ * Returns undefined if the terms can't tell.
  */
 export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
   if (zxid <= 0n) return true
@@ -94,8 +97,9 @@ export function reportFor(own: DiskReport, theirs: DiskReport | undefined): Disk
 }
 
 /**
- * The checksum of the whole entry is ignored, because Apache may have sent the transaction to two
- * members in different forms. For a term that an older version recorded, only the time is left.
+ * Whether two terms are the same. The checksum of the whole entry is ignored, because Apache may
+ * have sent the transaction to two members in different forms. For a term that an older version
+ * recorded, only the time is left.
  */
 function isSameTerm(a: Term, b: Term | undefined): boolean | undefined {
   if (b === undefined || a.timeMs === 0 || b.timeMs === 0) return undefined

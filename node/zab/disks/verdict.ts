@@ -1,9 +1,11 @@
 /**
- * Which disks may lead: one pure function over what the disks hold (consensus.md "Wrong disks").
+ * Decides which members may lead, as a pure function of what their disks hold (consensus.md "Wrong
+ * disks").
  *
  * A candidate must hold every acknowledged change of a znode that any disk holds. As long as no
- * person intervenes, the best vote of every quorum does, so the verdict changes no election. After
- * an intervention no disk may be left that does. Then the members wait for a person.
+ * administrator intervenes, the best vote of every quorum does, so the verdict changes no election.
+ * After an intervention no disk may be left that does. Then the members wait for an administrator's
+ * decision.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
@@ -11,7 +13,10 @@ import { isQuorumOfAll, type QuorumRule } from '../quorum.ts'
 import { isForeign, NO_ID, proposedId } from './ensemble-id.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
-/** Members that serve during a recovery accept writes until they hear of it. */
+/**
+ * The time that members may need to hear of a recovery. Until then, those that serve still accept
+ * writes.
+ */
 const NOTICE_MS = 10_000
 
 export type Disks = ReadonlyMap<PeerId, DiskReport>
@@ -23,7 +28,7 @@ export interface Verdict {
   readonly inConflict: ReadonlySet<PeerId>
 }
 
-/** `me` is among the disks. */
+/** Judges the disks, which must include that of `me`. */
 export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[]): Verdict {
   const all = [...disks.values()]
   const valid = [...disks].filter(([, disk]) => !all.some(other => replaces(other, disk)))
@@ -61,15 +66,16 @@ export type RecoveryFinding =
   | 'written after the decision'
   | 'covered by the decision'
 
-/** Whether a person chose the history of `chosen` over that of `disk`. */
+/** Whether an administrator chose the history of `chosen` over that of `disk`. */
 export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
   const finding = judgeRecovery(chosen, disk)
   return finding === 'covered by the decision' || finding === 'disk has no znodes'
 }
 
 /**
- * The first rule that applies decides. A decision does not cover what was written after it, because
- * the members that were away have then served on their own.
+ * Judges whether a recovery replaces a disk. The first rule that applies decides. A decision does
+ * not cover what was written after it, because the members that were away have then served on their
+ * own.
  */
 export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFinding {
   const { recovery } = chosen
@@ -80,7 +86,8 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
   // An epoch may be ahead of the clock. It must not undo a later decision.
   if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
 
-  // The person took this member for dead, but it has served writes that `zk recover` did not show.
+  // The administrator assumed that this member was dead, but it has served writes that `zk recover`
+  // did not show.
   const { cutOffAt = -1n, heard } = recovery.scope ?? {}
   const wasCutOff = cutOffAt >= 0n
   if (wasCutOff && !disk.isStarting && disk.lastWrite > cutOffAt) {
@@ -96,8 +103,9 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'unrelated ensemble'
   }
 
-  // These rules compare the clocks of two machines. If the disk's clock was ahead, a person has to
-  // decide again. If it was behind, later writes may be replaced, but they are set aside first.
+  // These rules compare the clocks of two machines. If the disk's clock was ahead, an administrator
+  // has to decide again. If it was behind, later writes may be replaced, but they are set aside
+  // first.
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
   if (termMs > recovery.timeMs) return 'term began after the decision'
   const noticeMs = wasCutOff ? 0 : NOTICE_MS
@@ -113,9 +121,9 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
 }
 
 /**
- * A history that contains this transaction of `disk` has all its acknowledged changes; 0: there are
- * none. Only a leader of the same ensemble can prove that the end of a log was never committed, so
- * towards another ensemble all of it counts.
+ * Returns the transaction that a history must contain to have all acknowledged changes of `disk`,
+ * or 0 if there are none. Only a leader of the same ensemble can prove that the end of a log was
+ * never committed, so towards another ensemble all of it counts.
  */
 export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
@@ -124,13 +132,13 @@ export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
     isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
   if (isOtherEnsemble || lastWrite < committed) return lastWrite
   if (contains(terms, terms, committed) !== false) return committed
-  // The record is of a history that a snapshot has replaced since.
+  // The recorded commit belongs to a history that a snapshot has since replaced.
   return terms.findLast(({ last }) => last < committed)?.last ?? NO_ZXID
 }
 
 /**
- * The record of commits lags. But no leader of a later epoch drops a transaction that a quorum has
- * logged, unless a person has changed the voters.
+ * Whether `disk` lacks a write that a quorum has logged, even if no commit was recorded for it yet.
+ * No leader of a later epoch drops such a write, unless an administrator has changed the voters.
  */
 function lacksWriteOfQuorum(
   disk: DiskReport,

@@ -23,7 +23,7 @@ export const OLD_ENSEMBLE: OldEnsembleApi = {
 }
 
 function optionsOf({ superUser, sasl, tls }: OldCredentials): ConnectOptions {
-  // Editors and `echo` end a file with a line break, which is no part of a password.
+  // Editors and `echo` end a file with a line break, which isn't part of the password.
   const text = (base64: string | undefined): string =>
     Buffer.from(base64 ?? '', 'base64')
       .toString()
