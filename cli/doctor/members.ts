@@ -52,7 +52,7 @@ const CERTIFICATE_PART: number = 1 / 4
 const TREE_REMEDY =
   'Give the members more memory, or delete znodes that you are sure their application no longer needs. `zk du` shows the largest subtrees, and `zk top` the clients that write.'
 const WATCHES_REMEDY =
-  'Find the client of that session with `cons` or in the Sessions view of the dashboard. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
+  'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
 /** How a member reports these shortages. Its report names the cause, so it replaces our finding. */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
@@ -230,7 +230,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
       check: 'ephemerals',
       text: `Session ${owned.session} owns ${shownCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
       remedy:
-        'Find the client with `cons` or in the Sessions view of the dashboard, and check whether it needs that many. If you set session.maxEphemerals, choose more than any application needs, because further creates fail.',
+        'Find the client in the Sessions view of the dashboard or with /commands/connections, and check whether it needs that many. If you set session.maxEphemerals, choose more than any application needs, because further creates fail.',
     })
   }
   return { findings, unchecked: gapsOf(members.filter(({ status }) => status.isServing)) }
