@@ -1,6 +1,6 @@
 /**
- * The volumes of Bitnami's chart and of pravega's operator. A member leaves the files where they
- * are, so that the former server can start on them again.
+ * Lets a member start on a volume of Bitnami's chart or pravega's operator. A member leaves the
+ * files where they are, so that the former server can start on them again.
  */
 
 /** Where Bitnami's image keeps `myid` and `version-2` on its volume. */
@@ -15,9 +15,9 @@ export function dataDirOn(volume: string, adoptFrom: string | undefined): string
 }
 
 /**
- * Pravega's servers keep zoo.cfg where members do. A member takes the list of servers from it and
- * replaces all settings. `dynamicCfg` is the file that it names. Returns why the member must not
- * start with that list; undefined: it may, or zoo.cfg is a member's own.
+ * Returns why a member must not start with the server list that pravega's operator has left, if
+ * there is a reason. Pravega's servers keep zoo.cfg in the same place as members, which take only
+ * the server list from it. `dynamicCfg` is the content of the file that it names.
  */
 export function unusableListReason(
   zooCfg: string,

@@ -77,7 +77,10 @@ export function hasProvider(
   return auth.providers.some(name => name.endsWith(`.${kind}AuthenticationProvider`))
 }
 
-/** `client`: for the client port; `quorum`: between members and for the AdminServer. */
+/**
+ * Builds the TLS settings for the client port (`client`), or for the links between members and the
+ * AdminServer (`quorum`).
+ */
 export function buildTls(
   read: ParsedSettings,
   side: 'client' | 'quorum',
@@ -95,17 +98,20 @@ export function buildTls(
     ...keys,
     keyStore: buildStore(keys.keyStore, `${prefix}keyStore`, findings),
     trustStore: buildStore(keys.trustStore, `${prefix}trustStore`, findings),
-    // Clients are identified by their certificate, and any client can get one from a public
-    // authority.
+    // Never trust public CAs for clients by default. A certificate identifies a client, and anyone
+    // can get one from a public CA.
     trustsPublicAuthorities: isQuorum,
     hostnameVerification,
-    // Disabling the first disables both, as in Apache.
+    // Turning off hostnameVerification also turns off the check for clients, as in Apache.
     clientHostnameVerification: keys.clientHostnameVerification && hostnameVerification,
     reloadCertFiles: read.certReload[side],
   }
 }
 
-/** For `metricsProvider.httpsPort`. Scrapers are not checked by their host names. */
+/**
+ * Builds the TLS settings for `metricsProvider.httpsPort`. The host names of scrapers aren't
+ * verified.
+ */
 export function buildMetricsTls(
   { metricsTls: keys, tls }: ParsedSettings,
   findings: Findings,
@@ -176,7 +182,10 @@ export function buildClientLogins(
   }
 }
 
-/** The JAAS file may be for members only. Then clients have no SASL, as with Apache. */
+/**
+ * Reads the clients' SASL users. If the JAAS file has sections only for members, clients have no
+ * SASL, as with Apache.
+ */
 function buildClientUsers(
   { auth, quorumSasl }: ParsedSettings,
   sections: SaslSections,

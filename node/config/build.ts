@@ -24,7 +24,7 @@ export function buildSessions(
   }
 }
 
-/** Zero and negative sizes mean "no limit". */
+/** Builds the storage settings, in which a size of zero or less means no limit. */
 export function buildStorage({ storage }: ParsedSettings): Config['storage'] {
   return {
     ...storage,
@@ -71,7 +71,7 @@ export function buildMetrics(
   return { ...metrics, provider: 'prometheus', ports, tls }
 }
 
-/** Id of a member without a myid; validation has reported that. */
+/** The placeholder id of a member without a myid, which the validation has already reported. */
 const NO_SERVER_ID = -1
 
 export function buildQuorum(

@@ -1,7 +1,7 @@
 /**
  * The configuration of a member: complete and read-only. Defaults are already applied; a field is
  * `undefined` only where absence has a meaning. Most fields come from the tables in keys/, where
- * they are explained. This file has those that are derived.
+ * they are explained. This file declares the fields that are derived from them.
  */
 import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import type { NameRules } from '../../lib/kerberos/names.ts'
@@ -19,13 +19,13 @@ import type { StorageKeys } from './keys/storage.ts'
 import type { Secret } from './secret.ts'
 
 export interface Config {
-  /** The file that was read; undefined if the values came from arguments. */
+  /** The file that was read, or undefined if the values came from arguments. */
   readonly configPath: string | undefined
   /** The text of the file with secrets hidden, for `initial_configuration`. Never write it back. */
   readonly configText: string
-  /** Snapshots, epoch files and myid; without `version-2`. */
+  /** The directory for snapshots, epoch files and myid, without `version-2`. */
   readonly dataDir: string
-  /** Transaction logs; the same as dataDir unless configured. */
+  /** The directory for transaction logs, which is dataDir by default. */
   readonly dataLogDir: string
   readonly tickTimeMs: number
   readonly client: ClientConfig
@@ -40,36 +40,36 @@ export interface Config {
   readonly audit: Values<AuditKeys>
   readonly tls: { readonly client: TlsConfig; readonly quorum: TlsConfig }
   readonly features: Values<FeatureKeys>
-  /** Undefined: standalone. */
+  /** The settings of the ensemble, or undefined on a standalone server. */
   readonly quorum: QuorumConfig | undefined
   /** Effective properties as AdminServer's system_properties shows them; secrets are hidden. */
   readonly properties: ReadonlyMap<string, string>
-  /** Messages for the administrator; none of them prevents the start. */
+  /** Warnings for the administrator, none of which prevents the start. */
   readonly warnings: readonly string[]
 }
 
 interface ClientConfig extends Values<ClientKeys> {
-  /** The address for plaintext clients; undefined: none. */
+  /** The address for plaintext clients, if there is one. */
   readonly plain: HostPort | undefined
-  /** The address for TLS clients; undefined: none. */
+  /** The address for TLS clients, if there is one. */
   readonly secure: HostPort | undefined
 }
 
 export interface LimitsConfig extends Values<LimitKeys> {
   readonly maxBufferExtraBytes: number
-  /** Longest field of a record. */
+  /** The size limit for one field of a record. */
   readonly maxFieldBytes: number
 }
 
 /** `enforce` includes sessionRequireClientSASLAuth, and `sasl.superUsers` includes superUser. */
 export type AuthConfig = Values<AuthKeys> & {
   readonly digest: { readonly algorithm: DigestAlgorithm }
-  /** The scheme is on if there is a port for TLS or if the provider is configured. */
+  /** The scheme x509 is available if there is a TLS port, or if its provider is configured. */
   readonly x509: { readonly isServed: boolean }
   readonly sasl: ClientLogins & {
-    /** Undefined: clients do not authenticate with Kerberos. */
+    /** The Kerberos service for clients, or undefined if they don't use Kerberos. */
     readonly service: KerberosService | undefined
-    /** ACLs may name SASL users, because the provider is configured. */
+    /** True if the SASL provider is configured, so that ACLs may name SASL users. */
     readonly isInAcls: boolean
   }
   /** The rules are empty unless clients use Kerberos. */
@@ -80,13 +80,15 @@ export type AuthConfig = Values<AuthKeys> & {
 
 /** The passwords and subtrees of clients, which may change while the member runs. */
 export interface ClientLogins {
-  /** Clients that may authenticate with a password; undefined: none. */
+  /** The users that may log in with a password, or undefined if there are none. */
   readonly users: SaslUsers | undefined
-  /** Passwords that are accepted too, while clients change over to the present ones. */
+  /** Previous passwords that are still accepted while clients switch to the current ones. */
   readonly previousPasswords: SaslUsers
   /** The paths to which users are confined. Other users may use the whole tree. */
   readonly subtrees: ReadonlyMap<string, readonly string[]>
-  /** The number that the file gives itself, so that its writer sees when it is in force. */
+  /**
+   * The revision number in the file, from which its writer can tell when the file has taken effect.
+   */
   readonly revision: number | undefined
 }
 
@@ -102,7 +104,7 @@ export interface JaasFile {
 export type DashboardConfig = Values<DashboardKeys>
 
 export interface AdminConfig extends Values<AdminKeys> {
-  /** Undefined: there is none. */
+  /** The dashboard's settings, or undefined if it is turned off. */
   readonly dashboard: DashboardConfig | undefined
   /** Whether the AdminServer or the dashboard's own port accepts TLS. */
   readonly hasTls: boolean
@@ -112,7 +114,7 @@ export interface MetricsConfig extends Omit<Values<MetricsKeys>, 'provider'> {
   readonly provider: 'default' | 'prometheus'
   /** Empty unless the provider is Prometheus. */
   readonly ports: readonly MetricsPort[]
-  /** Undefined: no port has HTTPS. */
+  /** The TLS settings, or undefined if no metrics port uses HTTPS. */
   readonly tls: TlsConfig | undefined
 }
 
@@ -125,7 +127,7 @@ interface MetricsPort {
 export interface StoreConfig {
   readonly path: string
   readonly password: Secret | undefined
-  /** A file with the password; it has precedence over `password`. */
+  /** A file with the password, which takes precedence over `password`. */
   readonly passwordPath: string | undefined
   readonly type: 'JKS' | 'PEM' | 'PKCS12' | 'BCFKS'
 }
@@ -134,7 +136,8 @@ export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStor
   readonly keyStore: StoreConfig | undefined
   readonly trustStore: StoreConfig | undefined
   /**
-   * Without a trust store: true trusts the authorities that the runtime knows, false trusts none.
+   * Whether to trust the runtime's built-in CAs if there is no trust store. Otherwise no CA is
+   * trusted.
    */
   readonly trustsPublicAuthorities: boolean
   /** Reload stores when their files change. */
@@ -143,15 +146,21 @@ export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStor
 
 export interface QuorumConfig extends Values<QuorumKeys> {
   readonly serverId: PeerId
-  /** The role in the server line; peerType if no line names this member. */
+  /** The role in this member's server line, or `peerType` if it has no line. */
   readonly role: MemberRole
   /** The committed configuration: server lines of zoo.cfg or of the dynamic file. */
   readonly membership: Membership
   /** A proposed configuration that an earlier run left in `<zoo.cfg>.dynamic.next`. */
   readonly lastSeen: Membership | undefined
-  /** The server lines are in zoo.cfg itself: the first reconfig writes the dynamic file. */
+  /**
+   * True if the server lines are in zoo.cfg itself. The first reconfig then writes the dynamic
+   * file.
+   */
   readonly membershipIsStatic: boolean
-  /** Another voter is known to hold data: while empty, this member keeps waiting for it. */
+  /**
+   * True if another voter is known to hold data, so that this member keeps waiting for it while its
+   * own disk is empty.
+   */
   readonly awaitsAllVoters?: boolean
   /** TLS between members. */
   readonly tls: Values<QuorumTlsKeys>

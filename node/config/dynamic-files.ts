@@ -21,10 +21,10 @@ export function nextConfigPath(configPath: string): string {
 }
 
 /**
- * zoo.cfg after the members have moved to a file of their own. It has no server, group, weight
- * and peerType lines. It also has no keys for those client addresses that the server line of this
- * member has. Comments are lost, the order of keys is kept. `text` is the content of the file, not
- * Config.configText, which lacks the secrets.
+ * Returns zoo.cfg as it must be after the server lines have moved to a dynamic file. It has no
+ * server, group, weight and peerType lines. It also has no keys for those client addresses that the
+ * server line of this member has. Comments are lost, the order of keys is kept. `text` is the
+ * content of the file, not Config.configText, which lacks the secrets.
  */
 export function rewriteZooCfg(
   text: string,

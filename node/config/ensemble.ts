@@ -23,9 +23,9 @@ export interface Ensemble {
   readonly membership: Membership
   /** A proposed configuration that is newer than `membership`. */
   readonly lastSeen: Membership | undefined
-  /** `membership` comes from the data directory, because the list of zoo.cfg is older. */
+  /** True if `membership` comes from the data directory, because the list in zoo.cfg is older. */
   readonly isKept: boolean
-  /** Undefined: myid is missing or invalid. */
+  /** The member's id, or undefined if myid is missing or invalid. */
   readonly serverId: PeerId | undefined
   /** Why myid is invalid; this matters only in an ensemble. */
   readonly serverIdProblem: string | undefined
@@ -68,7 +68,7 @@ export function readEnsemble(sources: Sources, findings: Findings): Ensemble {
   return { membership, lastSeen, isKept: true, ...own }
 }
 
-/** The newer one; the first if both have the same version. */
+/** Returns the newer configuration, or the first if both have the same version. */
 function newerOf(a: Membership | undefined, b: Membership | undefined): Membership | undefined {
   return a === undefined || (b !== undefined && b.version > a.version) ? b : a
 }
@@ -155,11 +155,14 @@ function readLines(
       return true
     }),
   )
-  // With only some of the lines, members would be reported as missing that are merely unreadable.
+  // Check the whole only if every line was read. Otherwise unreadable members would also be
+  // reported as missing.
   return areRead.every(Boolean) ? attempt(findings, () => completeMembership(draft)) : undefined
 }
 
-/** Reports a ConfigStringError as a problem, and then returns undefined. */
+/**
+ * Runs `action`. If it throws a ConfigStringError, reports that as a problem and returns undefined.
+ */
 function attempt<T>(findings: Findings, action: () => T): T | undefined {
   try {
     return action()

@@ -74,7 +74,7 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
 }
 
 /**
- * The checks of a container's start, before any file is written. Returns `config` with further
+ * Runs a container's start-up checks before any file is written. Returns `config` with further
  * warnings. Throws ConfigError.
  */
 export function checkStart(
@@ -94,8 +94,8 @@ export function checkStart(
 }
 
 /**
- * The myid to write. An existing one stays. If a variable contradicts it, the deployment is
- * wrong: two members could get the same id.
+ * Returns the myid file to write, unless one exists already. A variable that contradicts the
+ * existing file is an error, because two members could get the same id.
  */
 function serverId(
   { dataDir, ids }: Layout,
@@ -128,9 +128,9 @@ function warnIgnored(
 }
 
 /**
- * Other images have variables of their own. If a list of servers were ignored silently, every
- * member would be standalone; if passwords were, every member would be open. Variables that
- * Kubernetes creates for Services called `zoo` or `zookeeper` are not reported.
+ * Warns about variables that are meant for other images. If a list of servers were ignored
+ * silently, every member would be standalone; if passwords were, every member would be open.
+ * Variables that Kubernetes creates for Services called `zoo` or `zookeeper` are not reported.
  */
 function warnUnread(layout: Layout, environment: Environment, findings: Findings): void {
   const unread = [...environment]

@@ -66,7 +66,7 @@ export function gather(
   }
 }
 
-/** The name in keys.ts of a system property, or undefined when it is none of ours. */
+/** The name in keys.ts of a system property, or undefined if it isn't one of ours. */
 function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): string | undefined {
   const key = findKey(name)
   if (!name.startsWith(PROPERTY_PREFIX)) {

@@ -12,12 +12,12 @@ interface LoginModule {
   readonly options: ReadonlyMap<string, string>
 }
 
-/** By name; a section may have several modules. */
+/** The sections by name. A section may have several modules. */
 export type JaasSections = ReadonlyMap<string, readonly LoginModule[]>
 
 /**
- * Names the line that cannot be read, and what would be valid there. Does not show the text,
- * because it may be a secret.
+ * Thrown for a syntax error. The message names the line and what was expected, but never quotes the
+ * text, which may be a secret.
  */
 export class JaasError extends Error {
   constructor(line: number, valid: string) {
@@ -37,7 +37,7 @@ interface Token {
   readonly line: number
 }
 
-/** Throws JaasError. */
+/** Parses a JAAS file. Throws JaasError if its syntax is invalid. */
 export function parseJaas(text: string): JaasSections {
   const tokens = new Tokens(text)
   const sections = new Map<string, readonly LoginModule[]>()
@@ -68,10 +68,10 @@ function parseModule(tokens: Tokens): LoginModule {
   return { className, options }
 }
 
-/** The value of a system property; undefined: there is none. */
+/** Returns the value of a system property, or undefined if it isn't set. */
 export type PropertyOf = (name: string) => string | undefined
 
-/** `${name}` cannot be replaced: there is no such system property, or it is empty. */
+/** Thrown if `${name}` refers to a system property that is missing or empty. */
 export class MissingProperty extends Error {
   constructor(name: string) {
     super(`\${${name}} is no system property; expected -D${name}=<value>`)

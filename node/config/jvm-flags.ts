@@ -18,7 +18,7 @@ const FROM_COMMAND: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS', '_JAVA_O
 
 /** CLIENT_JVMFLAGS is for clients: zkCli.sh reads it. */
 const READ: ReadonlySet<string> = new Set([...BEFORE_COMMAND, ...FROM_COMMAND, 'CLIENT_JVMFLAGS'])
-/** Finds properties for a ZooKeeper server in any variable. */
+/** Matches system properties for a ZooKeeper server, in any variable. */
 const OURS = /(^|[\s"'])-D(zookeeper\.|jute\.|java\.security\.auth\.login\.config)/
 
 /**
@@ -79,7 +79,8 @@ const QUOTED = /"[^"]*"|'[^']*'/g
 const WORD = /(?:"[^"]*"|'[^']*'|[^\s"'])+/g
 
 /**
- * Splits text at blanks; quotation marks of both kinds group words. Undefined: one is not closed.
+ * Splits text at blanks; quotation marks of both kinds group words. Returns undefined if a
+ * quotation mark isn't closed.
  */
 export function splitWords(text: string): string[] | undefined {
   if (/["']/.test(text.replace(QUOTED, ''))) return undefined

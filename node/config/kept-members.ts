@@ -15,13 +15,13 @@ import type { Findings } from './problems.ts'
 
 export interface KeptPaths {
   readonly committed: string
-  /** Proposed, and not known to be committed. */
+  /** The file of a configuration that was proposed, and isn't known to be committed. */
   readonly next: string
 }
 
 /**
- * Undefined if zoo.cfg is inside the data directory: then the files beside it last as long as the
- * data.
+ * Returns the paths of these files. Returns undefined if zoo.cfg is inside the data directory,
+ * because its dynamic files then last as long as the data.
  */
 export function keptPaths(configPath: string, dataDir: string): KeptPaths | undefined {
   const folder = dataDir.replace(/(.)\/+$/, '$1')
@@ -66,8 +66,8 @@ export function startWithKept(
 }
 
 /**
- * Without a common address the data directory may be a copy, and must not join the original's
- * ensemble.
+ * Whether both configurations share an address. If not, the data directory may be a copy, and must
+ * not join the original's ensemble.
  */
 function haveCommonPlace(kept: Membership, filed: Membership): boolean {
   const known = placesOf(kept)

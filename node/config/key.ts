@@ -15,15 +15,15 @@ import type { Secret } from './secret.ts'
 export type KeySource = 'zoo.cfg' | 'property' | 'both' | 'jvm'
 
 /**
- * What zkcluster does with a key. honoured: it works; warned: it is accepted without effect, and
- * a warning says why; refused: any value except the default stops the start.
+ * What zkcluster does with a key. An `honoured` key works. A `warned` key has no effect, and a
+ * warning says why. With a `refused` key, any value except the default prevents the start.
  */
 export type KeyUse = 'honoured' | 'warned' | 'refused'
 
 export type Unit = '' | 'ms' | 'hours' | 'ticks' | 'bytes' | 'KB' | 'MB'
 
 export type KeyType =
-  /** A property with any other word counts as `otherwise`. */
+  /** For a system property, any word other than true and false counts as `otherwise`. */
   | { readonly kind: 'boolean'; readonly otherwise: boolean }
   | {
       readonly kind: 'integer'
@@ -42,21 +42,24 @@ export type KeyType =
 
 interface Value<T> {
   readonly type: KeyType
-  /** As text; empty: absent. */
+  /** The default as text, or '' if there is none. */
   readonly default: string
   readonly unit: Unit
-  /** Always absent: it tells the compiler the type of the value. */
+  /** This field is never set. It only tells the compiler the type of the value. */
   readonly sets?: () => T
 }
 
 export interface Key<T = unknown> extends Value<T> {
-  /** As written in zoo.cfg, or after -D for source jvm. `.N` at the end: any suffix. */
+  /**
+   * The name as written in zoo.cfg, or after -D for the source `jvm`. A final `.N` stands for any
+   * suffix.
+   */
   readonly name: string
   /** The name in the table, which may lack a prefix. */
   readonly declaredAs: string
   readonly source: KeySource
   readonly use: KeyUse
-  /** Why it has no effect or is refused; empty when honoured. */
+  /** Why the key has no effect or is refused. It is empty for a key that works. */
   readonly reason: string
 }
 
@@ -137,22 +140,22 @@ export function membershipLine(): Value<undefined> {
   return { type: { kind: 'membership' }, default: '', unit: '' }
 }
 
-/** A key of zoo.cfg alone. */
+/** Declares a key that can only be set in zoo.cfg. */
 export function zooCfg<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('zoo.cfg', name, value)
 }
 
-/** A property, set in zoo.cfg or on the command line. */
+/** Declares a property that can be set in zoo.cfg or on the command line. */
 export function property<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('property', name, value)
 }
 
-/** A bare property of the JVM. */
+/** Declares a system property without the prefix `zookeeper.`. */
 export function jvm<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('jvm', name, value)
 }
 
-/** A key of zoo.cfg whose default a system property sets. */
+/** Declares a key of zoo.cfg whose default comes from a system property. */
 export function both<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('both', name, value)
 }
@@ -184,7 +187,7 @@ export function isFamily(key: Key): boolean {
   return key.name.endsWith('.N')
 }
 
-/** `server.` of `server.N`. */
+/** Returns the prefix of a family, such as `server.` for `server.N`. */
 export function familyPrefix(key: Key): string {
   return key.name.slice(0, -1)
 }

@@ -72,7 +72,7 @@ export const DOCUMENTED_NAMES: ReadonlyMap<string, string> = new Map([
   ['maxTimeToWaitForEpoch', 'leader.maxTimeToWaitForEpoch'],
 ])
 
-/** The key that a name stands for: itself or its family. */
+/** Finds the key with this name, or the family that the name belongs to. */
 export function findKey(name: string): Key | undefined {
   const key = BY_NAME.get(name)
   if (key !== undefined) return key

@@ -2,30 +2,45 @@
 import type { Config } from './config.ts'
 
 const MIB: number = 1 << 20
-/** Node.js, the compiled code and the young objects of a busy member. */
+/** The memory for Node.js, the compiled code and the short-lived objects of a busy member. */
 const RUNTIME_BYTES: number = 96 * MIB
-/** With less, a few ordinary requests would not fit. */
+/** The minimum memory for clients. With less, a few ordinary requests wouldn't fit. */
 const CLIENTS_LEAST_BYTES: number = 8 * MIB
 
 export interface MemoryShares {
   readonly limitBytes: number
-  /** For znodes and ACL lists, with `reserveBytes`. Clients may use what the tree leaves free. */
+  /**
+   * The memory for znodes and ACL lists, including `reserveBytes`. Clients may use what the tree
+   * leaves free.
+   */
   readonly dataBytes: number
-  /** For locks, elections and registrations in a full tree. */
+  /**
+   * The part of `dataBytes` that is reserved so that locks, elections and registrations still work
+   * in a full tree.
+   */
   readonly reserveBytes: number
-  /** What sessions, connections, watches, requests and replies have beside a full tree. */
+  /**
+   * The memory that sessions, connections, watches, requests and replies have even if the tree is
+   * full.
+   */
   readonly clientBytes: number
-  /** For the transactions that are kept for learners, and as much for the output of a turn. */
+  /**
+   * The memory for transactions that are kept for learners. The output of one turn may use the same
+   * amount.
+   */
   readonly bufferBytes: number
-  /** For each lane of writes in flight. The leader holds several copies of all members' lanes. */
+  /**
+   * The memory for each lane of writes in flight. The leader holds several copies of all members'
+   * lanes.
+   */
   readonly laneBytes: number
-  /** For what a learner has not read yet. */
+  /** The memory for data that a learner hasn't read yet. */
   readonly backlogBytes: number
   /** The process should stay below this. The rest is for mapped code and for sudden needs. */
   readonly safeBytes: number
 }
 
-/** `systemBytes`: the memory of the container or machine. */
+/** Divides the memory. `systemBytes` is that of the container or machine. */
 export function memoryShares({ limits }: Config, systemBytes: number): MemoryShares {
   const limitBytes = Math.min(limits.memoryBytes || systemBytes, systemBytes)
   const dataBytes = Math.floor(Math.max(limitBytes / 8, ((limitBytes - RUNTIME_BYTES) * 3) / 4))
@@ -33,7 +48,8 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     limitBytes,
     dataBytes,
     reserveBytes: Math.ceil(dataBytes / 16),
-    // Half of the last quarter. The other half is for free blocks and buffers.
+    // The data takes three quarters, and clients half of the rest. The other half is for free
+    // blocks and buffers.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
     // The writes in flight may be committed together, and all clients wait while they are applied.
@@ -45,7 +61,7 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
   }
 }
 
-/** The limit with which `dataBytes` are this many. */
+/** Returns the memory limit that gives a member this many `dataBytes`. */
 export function limitFor(dataBytes: number): number {
   return RUNTIME_BYTES + Math.ceil((dataBytes * 4) / 3)
 }

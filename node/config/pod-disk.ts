@@ -14,17 +14,20 @@ import {
 } from './pod-facts.ts'
 
 export type DiskClass =
-  /** It is empty, or holds the data of this member. */
+  /** The disk is empty, or holds the data of this member. */
   | { readonly is: 'own' }
-  /** A snapshot of a member of another ensemble, from which this ensemble begins. */
+  /** The disk is a snapshot of a member of another ensemble, from which this ensemble starts. */
   | { readonly is: 'snapshot' }
-  /** One of the disks of a cluster that was copied as a whole. */
+  /** The disk belongs to a cluster that was copied as a whole. */
   | { readonly is: 'clone' }
-  /** It is left from a creation that never served a client. */
+  /** The disk is left over from an attempt to create the cluster that never served a client. */
   | { readonly is: 'abandoned' }
-  /** Its content must not be used. `version` records the cause on the erased disk. */
+  /**
+   * The disk's content must not be used. After erasing it, the member writes `version` to record
+   * why.
+   */
   | { readonly is: 'obsolete'; readonly version: string }
-  /** It may hold the only copy of some data, and a person has to decide. */
+  /** The disk may hold the only copy of some data, so an administrator has to decide. */
   | { readonly is: 'unusable'; readonly reason: string }
 
 export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskClass {
@@ -57,7 +60,10 @@ function classifySnapshot(world: PodWorld, { myid, zooCfg, isLogLost }: PodDisk)
 const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
 const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
 
-/** The member has left the configuration. It keeps only what it has received since then. */
+/**
+ * Classifies the disk of a member that was removed from the configuration. It keeps only data that
+ * it has received since then.
+ */
 function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
   const isOlder =
     version !== disk.wipedAt ||
@@ -69,7 +75,7 @@ function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: st
   return disk.isLogLost ? LOG_LOST : { is: 'own' }
 }
 
-/** The operator has not declared this disk outdated. */
+/** Classifies a disk that the operator hasn't declared outdated. */
 function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
   const otherMember = ofOtherMember(world, disk, id)
   if (otherMember !== undefined && world.isVoter) return { is: 'unusable', reason: otherMember }
@@ -103,8 +109,8 @@ function ofOtherMember(
 }
 
 /**
- * The ZkCluster was created over copies of another one's disks, for example in another namespace.
- * The members on the disk are those of the original, which may be alive.
+ * Whether the ZkCluster was created over copies of another one's disks, for example in another
+ * namespace. The members on the disk are those of the original, which may be alive.
  */
 function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
   return (
@@ -115,7 +121,10 @@ function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
   )
 }
 
-/** One disk from a cluster of the same name, in an existing ensemble. It holds other data. */
+/**
+ * Returns the reason to refuse a single disk that comes from a cluster of the same name in another
+ * namespace.
+ */
 function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
   // Old members may have the names of these pods, in another namespace.
   if (isMigrating(world)) return undefined
@@ -127,10 +136,11 @@ function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
 }
 
 /**
- * An abandoned creation leaves disks whose configuration names members that may never come. No
- * client has been served yet, so the new creation decides which members take part. The permission
- * alone is not enough, because mounted files may be old. A member that started in this very
- * creation may know of later reconfigurations, which it must not forget.
+ * Whether the disk is from an earlier, abandoned attempt to create the cluster. Such an attempt
+ * leaves disks whose configuration names members that may never come. No client has been served
+ * yet, so the new creation decides which members take part. The permission alone is not enough,
+ * because mounted files may be old. A member that started in this very creation may know of later
+ * reconfigurations, which it must not forget.
  */
 function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
   const isKnown = disk.zooCfg !== undefined
@@ -138,8 +148,9 @@ function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): b
 }
 
 /**
- * A cluster that is created again over its disks may configure the log volume differently. If the
- * old log stayed behind, acknowledged writes would be lost.
+ * Returns the reason to refuse a disk whose log has moved. A cluster that is created again over its
+ * disks may configure the log volume differently. If the old log stayed behind, acknowledged writes
+ * would be lost.
  */
 function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
   if (zooCfg === undefined || hasLogVolume({ zooCfg }) === hasLogVolume(world)) return undefined
@@ -149,8 +160,9 @@ function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
 }
 
 /**
- * The disk of a ZkCluster with a single voter names no other member. With it this member would form
- * a quorum of its own, and serve other data than its ensemble.
+ * Returns the reason to refuse the disk of another ZkCluster that had a single voter, and so names
+ * no other member. With it this member would form a quorum of its own, and serve other data than
+ * its ensemble.
  */
 function ofOtherCluster(
   { podName, isVoter }: PodWorld,

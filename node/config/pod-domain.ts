@@ -16,8 +16,8 @@ export function ownDomain(given: string, podName: string, hosts: string): string
 }
 
 /**
- * The domain of the pods in these server lines, if they have the Service of `domain` and none is in
- * `domain` itself.
+ * Returns the domain of the pods in these server lines if they use the same Service as `domain`,
+ * but none of them is in `domain`.
  */
 export function otherDomain(lines: string, domain: string): string | undefined {
   const [service] = domain.split('.')
@@ -27,7 +27,10 @@ export function otherDomain(lines: string, domain: string): string | undefined {
   return found.includes(domain) ? undefined : found[0]
 }
 
-/** Like `otherDomain`, but only the namespace counts: a Kubernetes may have several DNS domains. */
+/**
+ * Like `otherDomain`, but compares only the namespace, because a Kubernetes cluster may have
+ * several DNS domains.
+ */
 export function otherNamespace(lines: string, domain: string): string | undefined {
   const other = otherDomain(lines, domain)?.split('.')[1]
   return other === domain.split('.')[1] ? undefined : other

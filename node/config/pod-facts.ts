@@ -2,16 +2,18 @@ import type { ForeignDisk } from './foreign-disk.ts'
 
 /** The pod, and what is mounted into it. */
 export interface PodWorld {
-  /** Its ordinal is the number after the last dash. */
+  /** The pod's name, which ends with a dash and its ordinal. */
   readonly podName: string
   /** Id of the member with ordinal 0. */
   readonly firstId: number
   readonly isVoter: boolean
-  /** An observer that keeps its role even if no configuration names it. */
+  /** True for an observer that keeps its role even if no configuration lists it. */
   readonly isPinned: boolean
-  /** The disk is deleted with the pod, so an empty disk is normal. */
+  /** True if the disk is deleted with the pod, so an empty disk is normal. */
   readonly isEphemeral: boolean
-  /** Follows the pod's name: `zk-headless.apps.svc.cluster.local`. */
+  /**
+   * The part of the host name after the pod's name, such as `zk-headless.apps.svc.cluster.local`.
+   */
   readonly domain: string
   /** zoo.cfg without any server line. */
   readonly zooCfg: string
@@ -20,18 +22,22 @@ export interface PodWorld {
   /** Until when a listed voter may start with an empty disk, in seconds since 1970. */
   readonly firstStartUntil: number | undefined
   /**
-   * Uid of the ZkCluster that permits this; undefined: there is no permission, or it names none.
+   * The uid of the ZkCluster that gives this permission. It is undefined if there is no permission,
+   * or it names no uid.
    */
   readonly firstStartOf: string | undefined
-  /** `id=version` lines: members that were removed, whose older disks have to be wiped. */
+  /** A line `id=version` for each removed member, whose older disk has to be wiped. */
   readonly wipe: string
-  /** `id=ensemble` lines: disks that began as copies of a member of another ensemble. */
+  /** A line `id=ensemble` for each disk that began as a copy of another ensemble's member. */
   readonly restored: string
-  /** `id=claim` lines: disks that existed before this ZkCluster. They may be copies. */
+  /** A line `id=claim` for each disk that existed before this ZkCluster, and so may be a copy. */
   readonly inherited: string
-  /** When this ZkCluster was created, in seconds since 1970; undefined: it inherited no disks. */
+  /**
+   * When this ZkCluster was created, in seconds since 1970. It is undefined if the cluster
+   * inherited no disks.
+   */
   readonly createdAt: number | undefined
-  /** During a migration: the domain of the pods that take part. The other members are old ones. */
+  /** During a migration, the domain of the new pods. All other members are old ones. */
   readonly migrating?: string | undefined
   readonly nowSeconds: number
 }
@@ -41,12 +47,12 @@ export interface PodDisk {
   readonly myid: string | undefined
   /** zoo.cfg as the member has saved it. */
   readonly zooCfg: string | undefined
-  /** The file with the members that this zoo.cfg names; absent: it names none. */
+  /** The content of the dynamic file, if this zoo.cfg names one. */
   readonly dynamicCfg?: string | undefined
   readonly hasData: boolean
-  /** The content of `currentEpoch`; absent: there is none. */
+  /** The content of `currentEpoch`, if that file exists. */
   readonly epoch?: number | undefined
-  /** The log volume is not the one that belongs to this data. */
+  /** True if the log volume isn't the one that belongs to this data. */
   readonly isLogLost: boolean
   /** The version of the last wipe. */
   readonly wipedAt: string | undefined
@@ -54,7 +60,10 @@ export interface PodDisk {
   readonly restored: string | undefined
   /** Uid of the ZkCluster in whose creation the member has taken part. */
   readonly firstStartOf: string | undefined
-  /** What another ZooKeeper has left there; absent: a pod has prepared the disk before. */
+  /**
+   * What another ZooKeeper has left on the disk. It is absent if one of our pods has used the disk
+   * before.
+   */
   readonly foreign?: ForeignDisk
 }
 

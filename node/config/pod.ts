@@ -26,18 +26,24 @@ export type PodStart =
   | {
       readonly do: 'start'
       readonly id: number
-      /** Delete everything on the disk first, then write this beside the data. */
+      /**
+       * If set, the member first deletes everything on the disk, and then records this version next
+       * to the data.
+       */
       readonly wipe: { readonly version: string } | undefined
-      /** Keep only the data: the identity and the members on the disk belong to another member. */
+      /**
+       * If true, only the data is kept, because the identity and the configuration on the disk
+       * belong to another member.
+       */
       readonly isCopy: boolean
-      /** The ensemble of a copy begins after this epoch; undefined: there is no copied data. */
+      /** For copied data, the epoch after which the new ensemble begins. */
       readonly epoch: number | undefined
-      /** Written beside the data: from then on the disk does not count as a copy. */
+      /** A marker to write next to the data, after which the disk no longer counts as a copy. */
       readonly restored: string | undefined
-      /** Written beside the data; undefined: the present value stays. */
+      /** The uid to record next to the data. If it is undefined, the current value stays. */
       readonly firstStartOf: string | undefined
       readonly zooCfg: string
-      /** Write the marker that allows a member with an empty disk to vote. */
+      /** Whether to write the marker that allows a member with an empty disk to vote. */
       readonly initialize: boolean
     }
   /** The operator has to act first. Plan again when the mounted files have changed. */
@@ -76,7 +82,8 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
       return start(world, id, { hasData, copy: { epoch, hasVersion: found.is === 'clone' } })
     }
     case 'own': {
-      // No configuration names a member that shadows an old ensemble, so it cannot start with one.
+      // No configuration lists a member that only shadows an old ensemble, so it can't start from a
+      // saved one.
       const isShadow = isMigrating(world) && !listsVoter(membersOf(disk), id)
       return start(world, id, { hasData, savedCfg: isShadow ? undefined : disk.zooCfg })
     }
@@ -87,7 +94,7 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
 interface KeptState {
   readonly hasData: boolean
   readonly wipe?: { readonly version: string }
-  /** Absent: it starts with the operator's list of members. */
+  /** The saved zoo.cfg. Without it, the member starts with the operator's list of members. */
   readonly savedCfg?: string | undefined
   readonly copy?: { readonly epoch: number | undefined; readonly hasVersion: boolean }
 }
@@ -122,7 +129,7 @@ function start(
 
 /**
  * Starts with a copy of another member's disk. The configuration on it names members that may be
- * alive: with it this member would vote in their ensemble.
+ * alive, so it is dropped. Otherwise this member would vote in their ensemble.
  */
 function startRestored(world: PodWorld, disk: PodDisk, id: number): PodStart {
   const epoch = epochAt(world.nowSeconds, disk)
@@ -141,8 +148,9 @@ function epochAt(seconds: number, { epoch = 0 }: PodDisk): number {
 }
 
 /**
- * The log of a copy holds the reconfigurations of the original. Members ignore them, and with them
- * the original's host names, because their own configuration is newer.
+ * Returns a version line that is newer than the copied data. The log of a copy holds the
+ * reconfigurations of the original. Members ignore them, and with them the original's host names,
+ * because their own configuration is newer.
  */
 function versionLine(epoch: number | undefined): string {
   return epoch === undefined ? '' : `version=${hexDigits(BigInt(epoch) << 32n)}\n`
@@ -157,17 +165,17 @@ function isVoterWithId(line: string, id: number): boolean {
 }
 
 /**
- * The only voter of an ensemble whose data is deleted with its pod: no other member could restore
- * it.
+ * Whether this is the only voter of an ensemble whose data is deleted with the pod, so that no
+ * other member could restore it.
  */
 function isAlone({ isEphemeral, members }: PodWorld): boolean {
   return isEphemeral && members.split('\n').filter(isVoter).length === 1
 }
 
 /**
- * The settings come from the operator. The members are those that this member has saved, or else
- * those of the operator, with this member as an observer. So joining members can never form a
- * quorum of their own.
+ * Builds the pod's zoo.cfg. The settings come from the operator. The members are those that this
+ * member has saved, or else those of the operator, with this member as an observer. So joining
+ * members can never form a quorum of their own.
  */
 function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string {
   const lines = [world.zooCfg.trimEnd()]
@@ -187,8 +195,9 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
 }
 
 /**
- * An observer costs the old ensemble least. But a single voter gives the second vote only to a
- * follower, because it needs that member's acknowledgement for the change.
+ * Whether a new member shadows the old ensemble as an observer, which costs that ensemble least. A
+ * single old voter can give a second vote only to a follower, because it needs that member's
+ * acknowledgement for the change.
  */
 function shadowsAsObserver({ migrating, members }: PodWorld): boolean {
   return migrating !== undefined && members.split('\n').filter(isVoter).length > 1

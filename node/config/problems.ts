@@ -1,6 +1,6 @@
 /**
- * A configuration that a member cannot start with. All problems are reported at once, each in one
- * sentence that names the key, the value (never a secret) and what would be valid.
+ * Thrown for a configuration that a member cannot start with. All problems are reported at once,
+ * each in one sentence that names the key, the value (never a secret) and what would be valid.
  */
 export class ConfigError extends Error {
   readonly problems: readonly string[]
@@ -16,7 +16,10 @@ export class ConfigError extends Error {
 /** Longest value that is repeated in a message; the rest is cut. */
 const SHOWN_VALUE_MAX = 200
 
-/** Most sentences that are shown, and their length. A file with more is no configuration. */
+/**
+ * The limits for the number and length of the messages shown. A file that causes more can hardly be
+ * a configuration.
+ */
 const LISTED_MAX = 200
 const SENTENCE_MAX = 1000
 
@@ -55,7 +58,7 @@ export class Findings {
   }
 }
 
-/** `key=value` for a message. */
+/** Formats `key=value` for a message. */
 export function shown(key: string, value: string): string {
   return `${key}=${cutText(value, SHOWN_VALUE_MAX)}`
 }

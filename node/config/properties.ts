@@ -5,9 +5,9 @@
 
 interface Properties {
   readonly entries: ReadonlyMap<string, string>
-  /** Keys that occur more than once, each once. */
+  /** The keys that occur more than once. */
   readonly duplicates: readonly string[]
-  /** Sentences about malformed text, with the line; empty if there is none. */
+  /** Sentences that describe malformed text and name its line. */
   readonly problems: readonly string[]
 }
 
@@ -37,15 +37,15 @@ export function parseProperties(text: string): Properties {
 
 interface LogicalLine {
   readonly line: string
-  /** Number of its first natural line, from 1. */
+  /** The number of its first physical line, counting from 1. */
   readonly number: number
-  /** Number of natural lines that it consists of. */
+  /** The number of physical lines that it consists of. */
   readonly count: number
 }
 
 /**
- * A warning about a value that ends with a comment by the rules of other formats; undefined:
- * none.
+ * Returns a warning if a value ends with what would be a comment in other formats, but isn't one
+ * here.
  */
 export function commentIn(key: string, value: string): string | undefined {
   const sign = /(?:^\d*|\s)(#|\/\/|;)/.exec(value)?.[1]
@@ -123,7 +123,10 @@ export function printProperty(key: string, value: string): string {
   return `${escape(key, /[\\ =:]|^[#!]/g)}=${escape(value, /\\|^[ #!]/g)}`
 }
 
-/** Puts a backslash before `special` characters, and writes all but printable ASCII as `\u00e4`. */
+/**
+ * Puts a backslash before `special` characters, and writes everything except printable ASCII as an
+ * escape such as `\u00e4`.
+ */
 function escape(text: string, special: RegExp): string {
   return text
     .replace(special, '\\$&')

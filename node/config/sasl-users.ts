@@ -24,13 +24,13 @@ const DEFAULT_KEYTAB = '/etc/krb5.keytab'
 
 /** The JAAS file of a member. Callers name the key that needs a section, for the messages. */
 export class SaslSections {
-  /** Path of the file; undefined: there is none. */
+  /** The path of the file, or undefined if there is none. */
   readonly path: string | undefined
   readonly #sections: JaasSections | undefined
   readonly #propertyOf: PropertyOf
   readonly #findings: Findings
 
-  /** Without `given`, the value of JAAS_KEY, there are no sections. */
+  /** `given` is the value of JAAS_KEY. Without it, there are no sections. */
   constructor(
     given: string | undefined,
     readFile: ReadFile,
@@ -43,7 +43,10 @@ export class SaslSections {
     this.#sections = this.path === undefined ? undefined : read(this.path, readFile, findings)
   }
 
-  /** Java accepts a URL as well. The second `=` in `-Dname==path` means: only this file. */
+  /**
+   * Extracts the path from the property's value. Java also accepts a URL, and a second `=` as in
+   * `-Dname==path`, which means that no other file is read.
+   */
   #pathOf(given: string): string {
     const path = given.replace(/^=/, '')
     try {
@@ -55,7 +58,10 @@ export class SaslSections {
     }
   }
 
-  /** False if there is no file, or findings name its problem. */
+  /**
+   * Whether the file was read. It is false if there is no file, or if its problem has been
+   * reported.
+   */
   get isRead(): boolean {
     return this.#sections !== undefined
   }
@@ -69,7 +75,7 @@ export class SaslSections {
     return this.#sections?.has(section) === true
   }
 
-  /** Apache accepts any module and uses only its options, unless a Kerberos module logs in. */
+  /** Whether a section uses Kerberos. For any other module, Apache only reads the options. */
   isKerberos(section: string): boolean {
     return this.#kerberosOptions(section) !== undefined
   }
@@ -84,7 +90,9 @@ export class SaslSections {
     return undefined
   }
 
-  /** Where a section for Kerberos gets its tickets. A keytab comes before a ticket cache. */
+  /**
+   * Reads where a Kerberos section gets its tickets. A keytab takes precedence over a ticket cache.
+   */
   kerberosLoginOf(section: string): KerberosLogin | undefined {
     const { usesCache, ...login } = this.#kerberosOf(section)
     if (login.keytab !== undefined && login.principal !== undefined) return login
@@ -140,7 +148,7 @@ export class SaslSections {
       if (paths.some(path => pathFault(path) !== undefined)) {
         this.#problem(section, `${name}: expected paths between commas, such as "/a,/b/c"`)
       }
-      // After a typo, the intended user would be free.
+      // Report an unknown user, because a typo would leave the intended user unconfined.
       if (!options.has(USER_PREFIX + user)) {
         this.#problem(section, `${name}: expected ${USER_PREFIX}${user} beside it`)
       }
@@ -192,7 +200,10 @@ export class SaslSections {
     }
   }
 
-  /** Undefined: the section is missing or unusable, which has been reported. */
+  /**
+   * Returns the options of a section. If it is missing or unusable, reports that and returns
+   * undefined.
+   */
   #optionsOf(section: string, neededBy: string): ReadonlyMap<string, string> | undefined {
     if (this.path === undefined) {
       this.#findings.problem(

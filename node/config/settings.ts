@@ -5,13 +5,15 @@ import { findKey } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { Secret } from './secret.ts'
 
-/** Configured texts by the name in keys.ts; members of families by their own name. */
+/**
+ * The configured values as text, by their names in keys.ts. Keys of a family have their full names.
+ */
 export type RawSettings = ReadonlyMap<string, string>
 
-/** What Java makes of an empty address. */
+/** The address that Java uses for an empty host. */
 const LOCAL_HOST = '127.0.0.1'
 
-/** Milliseconds or bytes. */
+/** The factor that converts each unit to milliseconds or bytes. */
 const FACTORS: Readonly<Record<Unit, number>> = {
   '': 1,
   ms: 1,
@@ -137,7 +139,10 @@ export class Settings {
     return key.default
   }
 
-  /** Templates may leave an address empty. That must not open the port to other machines. */
+  /**
+   * Reads a listen address. A template may leave it empty, which must not open the port to other
+   * machines.
+   */
   #host(key: Key, text: string): string | undefined {
     if (this.#given.get(key.name) !== '') return text === '' ? undefined : text
     this.#findings.warn(
@@ -187,13 +192,14 @@ function parseInterval(text: string): number | undefined {
   return unitMs === undefined ? undefined : Number(count) * unitMs
 }
 
-/** As Java's Integer.parseInt. */
+/** Parses a number like Java's `Integer.parseInt`. */
 function parse(text: string): number | undefined {
   return /^[+-]?\d{1,18}$/.test(text) ? Number(text) : undefined
 }
 
 /**
- * As Java's Integer.decode, which Apache reads properties with: accepts 0x1f, #1f and octal 017.
+ * Parses a number like Java's `Integer.decode`, which Apache uses for properties. It accepts 0x1f,
+ * #1f and octal 017.
  */
 function decode(text: string): number | undefined {
   const match = /^([+-]?)(?:(?:0[xX]|#)([0-9a-fA-F]{1,12})|0([0-7]{1,15})|(\d{1,18}))$/.exec(text)

@@ -1,6 +1,6 @@
 /**
- * Keys that are not known: finds the known key that was meant, and decides whether to show the
- * value.
+ * Handles unknown keys: it finds the key that was probably meant, and decides whether the value may
+ * be shown.
  */
 import { isFamily, type Key } from './key.ts'
 import { findKey, nearestKey } from './keys.ts'
@@ -8,8 +8,8 @@ import { findKey, nearestKey } from './keys.ts'
 export const PROPERTY_PREFIX = 'zookeeper.'
 
 /**
- * Unknown names that are compared with every known key, which takes long. A file with more of
- * them has other problems than typing mistakes.
+ * The most unknown names that are compared with every known key, which is slow. A file with more
+ * has bigger problems than typos.
  */
 const COMPARED_MAX = 100
 /** Properties that every JVM has, such as `user.home`. Comparing them would delay each start. */
@@ -24,7 +24,9 @@ export class UnreadKeys {
     return this.#more
   }
 
-  /** Whether a warning about this name is still possible; if not, the name is counted. */
+  /**
+   * Whether this name may still get a warning. If there are too many already, it is only counted.
+   */
   takes(name: string): boolean {
     if (this.#nearest.has(name) || this.#nearest.size < COMPARED_MAX) return true
     this.#more++

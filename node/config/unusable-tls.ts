@@ -1,6 +1,6 @@
 /**
- * Ports that need a key store and have none. Apache starts without them, and so does this member:
- * its other ports and its vote are still of use. No port becomes less protected.
+ * Finds ports that need a key store and have none. Apache starts without them, and so does this
+ * member: its other ports and its vote are still of use. No port becomes less protected.
  */
 import type { Config } from './config.ts'
 import type { Findings } from './problems.ts'
@@ -28,8 +28,8 @@ export function withoutUnusableTls(config: Config, findings: Findings): Config {
 }
 
 /**
- * The AdminServer uses the stores of the quorum, but a key of its own decides about client
- * certificates.
+ * Reports a missing store for the AdminServer. It uses the quorum's stores, but has its own key for
+ * requiring client certificates.
  */
 function missingAdminStore({ admin, tls }: Config): string | undefined {
   if (tls.quorum.keyStore === undefined) {

@@ -14,7 +14,7 @@ export function validateSecurity(config: Config, read: ParsedSettings, findings:
   warnOfOpenAccess(config, findings)
 }
 
-/** Also for a standalone member, whose Config has no quorum. */
+/** Checks that the quorum's SASL flags are consistent, even on a standalone server. */
 function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: Findings): void {
   const { enabled, serverRequired, learnerRequired } = quorumSasl
   if (serverRequired && !(learnerRequired && enabled)) {
@@ -49,8 +49,8 @@ function fipsMode(config: Config, findings: Findings): void {
 }
 
 /**
- * Without a key these settings leave the member no client or no link to other members, and a
- * rolling restart would take them to the whole ensemble.
+ * Refuses TLS settings that lack a key store. The member would lose its clients or its links to
+ * other members, and a rolling restart would spread that to the whole ensemble.
  */
 function keyStores(config: Config, findings: Findings): void {
   const { client, quorum, tls } = config
@@ -100,7 +100,8 @@ function enforcedSchemes(config: Config, read: ParsedSettings, findings: Finding
     if (available.has(scheme) || scheme === 'super') continue
     if (scheme === 'sasl') {
       const expected = `expected -D${JAAS_KEY}=<path of a JAAS file with a section Server>`
-      // Apache starts if it has a provider for the scheme. The member still votes.
+      // Only warn in this case, because Apache starts if it has a provider for the scheme, and the
+      // member can still vote.
       if (read.auth.sasl.isRequired || hasProvider(config.auth, 'SASL')) {
         findings.warn(`clients that need SASL are refused: ${expected}`)
       } else findings.problem(`enforce.auth.schemes names sasl: ${expected}`)

@@ -1,6 +1,6 @@
 /**
  * Rules between keys. The tables in keys/ define the valid values of a single key. A rule refuses
- * the start only if Apache refuses too, or if going on would do harm. All others warn.
+ * the start only if Apache refuses too, or if continuing would do harm. All others warn.
  */
 import {
   addressClash,
@@ -61,7 +61,10 @@ function dataDirIsSet({ config, findings }: Facts): void {
   if (config.dataDir === '') findings.problem('dataDir is missing: expected a directory')
 }
 
-/** If the member were started in another folder, it would not find its data. */
+/**
+ * Warns about relative directories. A member that was started in another folder wouldn't find its
+ * data.
+ */
 function directoriesAreAbsolute({ config, findings }: Facts): void {
   const { configPath, dataDir, dataLogDir } = config
   if (configPath === undefined) return
@@ -102,7 +105,10 @@ function localSessionsAreOn({ config, findings }: Facts): void {
   }
 }
 
-/** Keys that a standalone member may have without a need. Apache reads them in an ensemble only. */
+/**
+ * Keys that Apache reads only in an ensemble, and that a standalone server may therefore have
+ * without effect.
+ */
 const KEYS_OF_ENSEMBLES: readonly string[] = [
   'localSessionsEnabled',
   'localSessionsUpgradingEnabled',
@@ -176,10 +182,13 @@ function roleIsTheLines({ config, read, given, findings }: Facts): void {
   }
 }
 
-/** The top byte of a session id holds the server id. */
+/** The largest server id, because it must fit into the top byte of a session id. */
 const SERVER_ID_MAX = 255
 const SERVER_ID_MAX_EXTENDED = 254
-/** The first bit of an owner marks a TTL znode in the form of 3.5.3. */
+/**
+ * The largest server id with TTL znodes in the format of 3.5.3, where the owner's top bit marks a
+ * TTL.
+ */
 const SERVER_ID_MAX_353 = 127
 
 function idFitsSessions({ config, findings }: Facts): void {
@@ -218,7 +227,8 @@ function votersAreOdd({ config, ensemble, findings }: Facts): void {
 }
 
 /**
- * A server line may have been copied and not changed: then one of the two members is never found.
+ * Checks that no two members have the same address. If a server line was copied without being
+ * edited, one of the two members is never found.
  */
 function addressesAreDistinct({ config, ensemble, findings }: Facts): void {
   if (config.quorum === undefined) return
@@ -232,8 +242,8 @@ function addressesAreDistinct({ config, ensemble, findings }: Facts): void {
 }
 
 /**
- * Compose files give each member its own line with 0.0.0.0. A reconfig needs an address that
- * works for all members.
+ * Checks for wildcard addresses in server lines. Compose files give each member its own line with
+ * 0.0.0.0. A reconfig needs an address that works for all members.
  */
 function addressesAreForAll({ config, findings }: Facts): void {
   if (config.quorum === undefined || !config.features.reconfigEnabled) return
@@ -339,7 +349,10 @@ function dashboardHasPort({ read, findings }: Facts): void {
   findings.warn('dashboard.enabled=true has no effect without the AdminServer or dashboard.port')
 }
 
-/** The port is meant for a wider circle than that of the AdminServer. */
+/**
+ * Requires a login on the dashboard's own port, which is meant for more people than the
+ * AdminServer's.
+ */
 function dashboardPortHasLogin({ config, findings }: Facts): void {
   const { port, credentials } = config.admin.dashboard ?? {}
   if (port === undefined || credentials !== undefined) return
@@ -350,7 +363,7 @@ function dashboardPortHasLogin({ config, findings }: Facts): void {
 }
 
 function someClientMayConnect({ config, ensemble, findings }: Facts): void {
-  // The client port may be what could not be read.
+  // Don't add this message after another problem, which may be that the client port was unreadable.
   const isKnown = findings.problems.length === 0
   if (isKnown && config.client.plain === undefined && config.client.secure === undefined) {
     const { serverId } = ensemble
@@ -376,9 +389,9 @@ function dataIsSafe({ config, findings }: Facts): void {
 }
 
 /**
- * The address for plaintext clients if a server line names one. `fromKeys` may agree with it, or
- * be the wildcard with the same port. A host name may stand for the same address, because names
- * are not resolved here.
+ * Returns the address for plaintext clients if a server line names one. `fromKeys` may agree with
+ * it, or be the wildcard with the same port. A host name may stand for the same address, because
+ * names are not resolved here.
  */
 export function resolveClientAddress(
   portKey: string,

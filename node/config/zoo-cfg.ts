@@ -25,11 +25,14 @@ import { resolveClientAddress, validate } from './validate.ts'
 export interface ConfigInput {
   /** The content of zoo.cfg. */
   readonly text: string
-  /** Its path; dynamic configurations are written beside it. Undefined: there is no file. */
+  /**
+   * The path of zoo.cfg, next to which dynamic configurations are written. Undefined if there is no
+   * file.
+   */
   readonly path: string | undefined
   /** Properties that were set with `-D`. */
   readonly systemProperties: ReadonlyMap<string, string>
-  /** Dynamic configuration files, myid and the JAAS file. */
+  /** Reads the dynamic configuration files, myid and the JAAS file. */
   readonly readFile: ReadFile
 }
 
@@ -96,8 +99,9 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
 }
 
 /**
- * True with more than one voter, or with one voter if standalone mode is disabled. A recovery may
- * leave one voter beside observers, which Apache refuses.
+ * Whether this is an ensemble. That is the case with more than one voter, or with one voter if
+ * standalone mode is disabled. A recovery may leave one voter beside observers, which Apache
+ * refuses.
  */
 function isDistributed({ membership }: Ensemble, standaloneEnabled: boolean): boolean {
   const voters = votersOf(membership).length
@@ -105,7 +109,10 @@ function isDistributed({ membership }: Ensemble, standaloneEnabled: boolean): bo
   return voters > 1 || (voters === 1 && (!standaloneEnabled || isRecovered))
 }
 
-/** The server line has precedence over the keys, which must not contradict it. */
+/**
+ * Returns a client address. The server line takes precedence over the keys, which must not
+ * contradict it.
+ */
 function clientAddress(
   portKey: 'clientPort' | 'secureClientPort',
   port: number | undefined,
@@ -141,7 +148,10 @@ function withoutBrackets(host: string): string {
   return host.startsWith('[') && host.endsWith(']') ? host.slice(1, -1) : host
 }
 
-/** `<clientPort> <dataDir> [tickTime] [maxClientCnxns]`: the standalone form of the arguments. */
+/**
+ * Parses the arguments of a standalone server: `<clientPort> <dataDir> [tickTime]
+ * [maxClientCnxns]`.
+ */
 export function parseStartArguments(
   args: readonly string[],
   input: Pick<ConfigInput, 'systemProperties' | 'readFile'>,

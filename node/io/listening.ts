@@ -56,8 +56,8 @@ export async function listenToHttp(
 }
 
 /**
- * Ends the process if another one has the metrics port. Otherwise the member would notice that only
- * after it has joined its ensemble, and would join and leave with each restart.
+ * Ends the process if another process has the metrics port. Otherwise the member would notice that
+ * only after it has joined its ensemble, and would join and leave with each restart.
  */
 export async function checkMetricsPort({ config, isLaptop, log }: OpenMember): Promise<void> {
   if (isLaptop) return
@@ -126,7 +126,10 @@ export async function listenToClients(member: OpenMember): Promise<MovingPort | 
   }
 }
 
-/** If a reconfig changes this port in the server line, it moves at the next start. */
+/**
+ * Opens the TLS client port. If a reconfig changes that port in the server line, the change takes
+ * effect at the next start.
+ */
 export async function listenToSecureClients(member: OpenMember): Promise<Listening | undefined> {
   const { config, server, security, log } = member
   const { secure } = config.client
@@ -188,7 +191,9 @@ async function startAdmin(
   }
 }
 
-/** A port of its own, for people who may not reach the AdminServer. */
+/**
+ * Opens the dashboard's own port, which is for people who aren't allowed to reach the AdminServer.
+ */
 async function startDashboard(
   member: OpenMember,
   gateway: Gateway | undefined,
@@ -202,7 +207,7 @@ async function startDashboard(
   try {
     return await startWithGateway(elsewhere, gateway, adminAddress(member, port))
   } catch (error) {
-    // Clients matter more than a page.
+    // Keep running without the dashboard, because serving clients matters more.
     const facts = { port, error: String(error) }
     member.log.warn('the dashboard cannot start, the member runs without it', facts)
     return undefined

@@ -1,4 +1,7 @@
-/** Bitnami's newest images give the same variables a stricter meaning than the older ones. */
+/**
+ * Detects which generation of Bitnami's image the variables are for. The newest images give the
+ * same variables a stricter meaning.
+ */
 import type { BitnamiVariables } from './bitnami-variables.ts'
 
 export function hasSasl(variables: BitnamiVariables): boolean {
@@ -6,8 +9,8 @@ export function hasSasl(variables: BitnamiVariables): boolean {
 }
 
 /**
- * Whether the newest images would start with these variables (`zookeeper_validate`). Then the
- * member may be replacing one of them, and must not admit clients that it refused.
+ * Whether the newest images would start with these variables (`zookeeper_validate`). If so, this
+ * member may be replacing such an image, and must not admit clients that the image refused.
  */
 export function fitsNewestImage(variables: BitnamiVariables): boolean {
   if (hasSasl(variables) && variables.flag('ZOO_FIPS_MODE') !== false) return false

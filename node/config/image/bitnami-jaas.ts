@@ -6,7 +6,7 @@ type Option = readonly [name: string, value: string]
 
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule'
 
-/** The section `Client` is for zkCli.sh in the container. */
+/** Builds the JAAS file. Its section `Client` is for zkCli.sh in the container. */
 export function bitnamiJaas(variables: BitnamiVariables, findings: Findings): string {
   const sections: string[] = []
   if (variables.flag('ZOO_ENABLE_AUTH')) {

@@ -25,8 +25,9 @@ export class BitnamiVariables {
   }
 
   /**
-   * `NAME_FILE` wins over `NAME`, and an empty value counts as absent. Bitnami's image skips a
-   * missing file. Here that is a problem, because the file may hold a password or the servers.
+   * Reads a variable. `NAME_FILE` wins over `NAME`, and an empty value counts as absent. Bitnami's
+   * image skips a missing file. We report it as a problem, because the file may hold a password or
+   * the servers.
    */
   text(name: string, otherwise: string = ''): string {
     const fileVariable = `${name}_FILE`
@@ -39,7 +40,10 @@ export class BitnamiVariables {
     return text?.replace(/(?<![\r\n])[\r\n]+$/, '') || otherwise
   }
 
-  /** Undefined if it is not set. A typing error must not turn a protection off. */
+  /**
+   * Reads a yes/no variable, or undefined if it isn't set. Any other value is an error, because a
+   * typo must not turn a protection off.
+   */
   flag(name: string): boolean | undefined {
     const text = this.text(name)
     if (/^(yes|true|1)$/i.test(text)) return true

@@ -10,7 +10,7 @@ type Row = readonly [variable: string, otherwise: string, key: string]
 
 /** Keys that apply together. */
 interface Group {
-  /** The variable that turns them on; absent: they always apply. */
+  /** The variable that turns these keys on. Without it, they always apply. */
   readonly needs?: string
   readonly rows?: readonly Row[]
   readonly fixed?: readonly Line[]
@@ -123,8 +123,9 @@ function groupLines(
 }
 
 /**
- * With TLS the newest images drop `clientPort`, which closes the plain port unless a server line
- * names it. Here it stays open for four-letter words: new members ask it when a chart grows.
+ * The lines that imitate the newest images. With TLS, those images drop `clientPort`, which closes
+ * the plain port unless a server line names it. Here it stays open for four-letter words, which new
+ * members send when a chart is scaled up.
  */
 function strictLines(variables: BitnamiVariables): readonly Line[] {
   if (!fitsNewestImage(variables)) return []
@@ -137,7 +138,10 @@ function strictLines(variables: BitnamiVariables): readonly Line[] {
   return lines
 }
 
-/** Only the older images have an AdminServer by default. SigNoz's probes ask it on loopback. */
+/**
+ * The lines for the AdminServer. Only the older images have one by default, and SigNoz's probes use
+ * it on loopback.
+ */
 function adminLines(variables: BitnamiVariables): readonly Line[] {
   const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')
   const isOlder = !fitsNewestImage(variables)
@@ -150,7 +154,7 @@ function adminLines(variables: BitnamiVariables): readonly Line[] {
 
 const SERVER = /^([^=]+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/
 
-/** A single entry means a standalone server, which has no line. */
+/** The server lines. A list with a single entry means a standalone server, which needs none. */
 function serverLines(variables: BitnamiVariables, findings: Findings): readonly Line[] {
   const port = variables.text('ZOO_PORT_NUMBER', CLIENT_PORT)
   const servers = variables.list('ZOO_SERVERS')

@@ -19,7 +19,9 @@ interface Translation {
   /** The variable of the official image. ZOO_CFG_EXTRA collects the values of many sources. */
   readonly variable: string
   readonly value: string
-  /** Ignoring the source would change the ensemble, its port, its folder or its security. */
+  /**
+   * True if ignoring the source would change the ensemble, its port, its folder or its security.
+   */
   readonly isMissed: boolean
 }
 
@@ -116,7 +118,8 @@ function* foldersOf(
 ): Iterable<Translation> {
   const isForConfluent =
     /^\d+$/.test(textOf(environment, 'ZOOKEEPER_CLIENT_PORT')) || hasSecurePort(environment)
-  // Our images have no such folders, so they are volumes that are meant to hold the data.
+  // Our images don't contain these folders, so they must be volumes that are meant to hold the
+  // data.
   const mounted = isForConfluent ? list(CONFLUENT_HOME) : []
   for (const [name, folder, actual] of [
     ['DATA_DIR', 'data', config.dataDir],
@@ -133,7 +136,7 @@ function* foldersOf(
   }
 }
 
-/** Confluent's image gets its JAAS file and its SASL settings through KAFKA_OPTS. */
+/** Translates KAFKA_OPTS. Confluent's image gets its JAAS file and its SASL settings from it. */
 function* javaFlagsOf(config: Config, environment: Environment): Iterable<Translation> {
   const source = 'KAFKA_OPTS'
   const names = (splitWords(textOf(environment, source)) ?? []).flatMap(
@@ -167,7 +170,10 @@ function* keysOf(config: Config, environment: Environment): Iterable<Translation
   }
 }
 
-/** Confluent names a variable after its key: ZOOKEEPER_SSL_CLIENT_AUTH sets ssl.clientAuth. */
+/**
+ * Translates one variable into lines of zoo.cfg. Confluent names a variable after its key:
+ * ZOOKEEPER_SSL_CLIENT_AUTH sets ssl.clientAuth.
+ */
 function linesOf(
   source: string,
   environment: Environment,

@@ -1,6 +1,7 @@
 /**
- * Images keep their data in different folders. With the wrong image or a lost variable, a member
- * would serve an empty tree, or an old snapshot, beside the real data.
+ * Looks for data in the folders of other images, because images keep their data in different
+ * folders. With the wrong image or a lost variable, a member would serve an empty tree, or an old
+ * snapshot, while the real data lies unused.
  */
 import { dataDirOn } from '../adopted-disk.ts'
 import type { Config } from '../config.ts'
@@ -13,7 +14,10 @@ export type ListFolder = (path: string) => readonly string[]
 
 type Folders = Pick<Config, 'dataDir' | 'dataLogDir'>
 
-/** Used by the official image, Altinity's manifests, Confluent's image and Debian's package. */
+/**
+ * The data folders of the official image, Altinity's manifests, Confluent's image and Debian's
+ * package.
+ */
 const PLACES: readonly string[] = [
   '/data',
   '/datalog',
@@ -22,7 +26,7 @@ const PLACES: readonly string[] = [
 
 const LOG = /^log\.[0-9a-f]+$/
 const SNAPSHOT = /^snapshot\.[0-9a-f]/
-/** Every first start writes snapshot.0. */
+/** Matches files that hold real data. It excludes snapshot.0, which every first start writes. */
 const DATA = /^(log|snapshot)\.[1-9a-f]/
 
 function holds(folder: string, file: RegExp, list: ListFolder): boolean {

@@ -1,4 +1,7 @@
-/** What an image makes of its variables, and which image this one stands in for. */
+/**
+ * The folders and files that an image derives from its variables, and which image ours is
+ * replacing.
+ */
 import { JAAS_KEY } from '../sasl-users.ts'
 
 export type Environment = ReadonlyMap<string, string>
@@ -6,15 +9,15 @@ export type Environment = ReadonlyMap<string, string>
 export interface NewFile {
   readonly path: string
   readonly text: string
-  /** Only its owner may read it. */
+  /** If true, only the file's owner may read it. */
   readonly isSecret?: boolean
 }
 
 export interface Layout {
   readonly dataDir: string
-  /** They must exist before the start. */
+  /** The directories that must exist before the start. */
   readonly directories: readonly string[]
-  /** The file to write if there is none. */
+  /** The zoo.cfg to write if none exists. */
   readonly zooCfg: NewFile
   /** Further files to write if they are missing. */
   readonly files: readonly NewFile[]
@@ -24,11 +27,14 @@ export interface Layout {
   /** Variables that have no effect if another zoo.cfg exists. */
   readonly written: readonly string[]
   readonly isRead: (variable: string) => boolean
-  /** For messages. */
+  /** The name of the image in messages. */
   readonly title: string
 }
 
-/** The Dockerfile's targets `as-bitnami` and `as-official` set this variable. */
+/**
+ * Returns the image that ours replaces, from a variable that the Dockerfile's targets `as-bitnami`
+ * and `as-official` set.
+ */
 export function standsInFor(environment: Environment): 'bitnami' | 'official' | undefined {
   const name = environment.get('ZK_STANDS_IN_FOR')
   return name === 'bitnami' || name === 'official' ? name : undefined

@@ -6,7 +6,7 @@ import { confDirOf, type Environment, type Layout } from './layout.ts'
 const DATA_DIR = '/data'
 const DATA_LOG_DIR = '/datalog'
 
-/** A variable, its default and the key it is written as, in the order of the file. */
+/** Each variable with its default and its key, in the order of the generated file. */
 export const VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
   ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
@@ -79,7 +79,7 @@ function generate(variable: (name: string, otherwise: string) => string, port: s
 }
 
 /**
- * Server lines, separated by blanks. The format of another image is accepted as well:
+ * Parses server lines that are separated by blanks. It also accepts the format of Bitnami's image:
  * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to `port`.
  */
 function serverLines(text: string, port: string): string[] {

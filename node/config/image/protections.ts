@@ -1,6 +1,6 @@
 /**
- * A variable that protects access is in force, or the member does not start. It may be meant for
- * another image, or a mounted zoo.cfg may override it.
+ * Refuses to start if a variable that protects access would have no effect, because it is meant for
+ * another image or a mounted zoo.cfg overrides it.
  */
 import type { Config } from '../config.ts'
 import { keysOf } from '../key.ts'
@@ -12,7 +12,10 @@ import { standsInFor } from './layout.ts'
 
 type Protection = readonly [variable: string, needs: string, isInForce: (config: Config) => boolean]
 
-/** They may be `false` while an ensemble turns SASL on, but not by omission. */
+/**
+ * These keys may be explicitly `false` while an ensemble turns SASL on step by step, but they must
+ * not be left out.
+ */
 const QUORUM_SASL_STEPS = ['quorum.auth.learnerRequireSasl', 'quorum.auth.serverRequireSasl']
 
 const PROTECTIONS: readonly Protection[] = [
@@ -87,7 +90,10 @@ function linesOf(variable: string, value: string): readonly (readonly string[])[
   return key && value ? [[key, value]] : []
 }
 
-/** The name of the variable promises more than Bitnami's older images do. */
+/**
+ * Warns that anonymous clients can still connect. In Bitnami's older images, ZOO_ENABLE_AUTH does
+ * less than its name suggests.
+ */
 export function warnOfAnonymous(
   { auth }: Config,
   variables: BitnamiVariables,

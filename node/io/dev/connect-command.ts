@@ -1,4 +1,7 @@
-/** The command in the start banner. If npm started the server, `zk` is not on the user's PATH. */
+/**
+ * Returns the command for connecting that the start banner shows. If npm started the server, `zk`
+ * is not on the user's PATH.
+ */
 export function connectCommand(servers: string): string {
   return `${process.env['npm_execpath'] === undefined ? 'zk' : 'npx zk'} -server ${servers}`
 }

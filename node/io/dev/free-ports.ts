@@ -4,12 +4,12 @@ import { createServer, type Server } from 'node:net'
 import { bind } from '../net/bind-host.ts'
 
 /**
- * Below the ephemeral port range: in that range, a client that polls a closed port can end up
- * connected to itself. Also below the range of node ports.
+ * The lowest port to use. All ports are below the ephemeral range, in which a client that polls a
+ * closed port can end up connected to itself. They are also below Kubernetes' node ports.
  */
 const LOWEST = 11_000
 const BLOCKS = 470
-/** The first port of a block reserves the block, the others are handed out. */
+/** The size of a block. Its first port reserves the block, and the others are handed out. */
 const BLOCK = 40
 const TRIES = 1000
 

@@ -31,7 +31,7 @@ interface LaptopMember {
 
 const FIRST_PORTS = { client: 2181, admin: 8081, metrics: 7001, quorum: 2888, election: 3888 }
 const PORT_BLOCKS = 50
-/** Each block has one port from here on, which its owner claims. */
+/** The first of the ports that reserve blocks. Each block has one, which its owner listens on. */
 const FIRST_CLAIM_PORT = 10_950
 const RESTART_MS = 1000
 const POLL_MS = 500
@@ -208,7 +208,10 @@ async function stateOf(member: LaptopMember): Promise<string> {
   return member.process === undefined ? state : `${state} (pid ${member.process.pid})`
 }
 
-/** `leads`, `follows` and so on, from `srvr`; undefined: the port is closed. */
+/**
+ * Returns the member's role as a verb such as `leads` or `follows`, or undefined if its port is
+ * closed.
+ */
 async function modeOf(port: number): Promise<string | undefined> {
   const { text, end } = await askPlainWord('127.0.0.1', port, 'srvr', ANSWER_MS)
   return end === 'failed' ? undefined : (MODES[srvrMode(text) ?? ''] ?? 'is looking')

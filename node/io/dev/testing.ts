@@ -10,26 +10,26 @@ import { InProcessMember } from './in-process.ts'
 export interface TestOptions {
   /** Keeps the data in a temporary folder instead of memory. */
   readonly disk?: boolean | undefined
-  /** Further keys of zoo.cfg. */
+  /** Additional keys for zoo.cfg. */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
-  /** Gets the lines of the log. */
+  /** Receives each line of the servers' log. */
   readonly log?: ((line: string) => void) | undefined
 }
 
 export interface TestEnsembleOptions extends TestOptions {
-  /** Default: 3. */
+  /** The number of voters. Default: 3. */
   readonly voters?: number | undefined
-  /** Default: 0. */
+  /** The number of observers. Default: 0. */
   readonly observers?: number | undefined
 }
 
 /** A server or an ensemble. `await using` stops it at the end of the block. */
 export interface TestServer extends AsyncDisposable {
-  /** The addresses for `connect`, such as `127.0.0.1:11001`. */
+  /** The connect string to pass to `connect`, such as `127.0.0.1:11001`. */
   readonly connectString: string
-  /** Ends the connections of all clients. Their sessions continue. */
+  /** Closes the connections of all clients, without ending their sessions. */
   disconnectClients(): void
-  /** Lets a session expire at once: `expireSession(zk.session.id)`. */
+  /** Expires a session immediately, for example `expireSession(zk.session.id)`. */
   expireSession(id: bigint): void
   /** Stops everything and removes the data. */
   stop(): Promise<void>
@@ -37,13 +37,13 @@ export interface TestServer extends AsyncDisposable {
 
 export interface TestMember {
   readonly id: number
-  /** Its address for `connect`. */
+  /** The connect string for this member alone. */
   readonly connectString: string
   readonly isRunning: boolean
   readonly isLeader: boolean
   /** Stops the member. Its data stays, and it can be started again. */
   stop(): Promise<void>
-  /** Resolves when the member serves clients again. That needs a quorum. */
+  /** Starts the member again, and resolves when it serves clients. That requires a quorum. */
   start(): Promise<void>
 }
 
@@ -99,7 +99,7 @@ export async function startEnsemble(options: TestEnsembleOptions = {}): Promise<
   )
 }
 
-/** Throws RangeError. */
+/** Checks a number of members, and throws RangeError if it is invalid. */
 function countOf(name: string, count: number, min: number): number {
   if (Number.isInteger(count) && count >= min) return count
   throw new RangeError(`${name} is ${count}; expected whole numbers from ${min}`)
@@ -121,7 +121,7 @@ function planOf(id: number, port: number, lines: readonly string[], options: Tes
 
 async function start(members: readonly InProcessMember[]): Promise<TestEnsemble> {
   const stop = async (): Promise<void> => {
-    // The leader comes last, because otherwise it waits for a successor.
+    // Stop the leader last, because it would otherwise wait for a successor.
     const leader = members.find(({ isLeader }) => isLeader)
     await Promise.all(members.map(async member => member === leader || member.stop()))
     await until(() => leader?.isServing !== true, QUORUM_LOSS_MS)
@@ -175,7 +175,7 @@ async function untilServing(members: readonly InProcessMember[]): Promise<void> 
   throw new Error(`members ${ids.join()} do not serve after ${SERVE_MS / 1000} seconds`)
 }
 
-/** Returns false if that takes longer. */
+/** Waits for a condition. Returns false if it isn't met within `limitMs`. */
 async function until(isTrue: () => boolean, limitMs: number): Promise<boolean> {
   const endMs = performance.now() + limitMs
   while (!isTrue()) {

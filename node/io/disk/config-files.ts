@@ -45,7 +45,10 @@ export function configFilesOf(config: Config, log: Log): ConfigFiles {
   return new DynamicConfigFiles(configPath, quorum, kept, log)
 }
 
-/** From now on the list in zoo.cfg applies. It may change before reconfig is enabled again. */
+/**
+ * Deletes the stored membership once reconfig is turned off. From then on the list in zoo.cfg
+ * applies, and it may change before reconfig is enabled again.
+ */
 function forget({ committed, next }: KeptPaths, log: Log): void {
   for (const path of [committed, next]) {
     if (!existsSync(path)) continue
@@ -70,7 +73,7 @@ export class DynamicConfigFiles implements ConfigFiles {
     this.#log = log
   }
 
-  /** Rejects if the next start might not find the configuration. */
+  /** Stores a proposed configuration. Rejects if the next start might not find it. */
   writeNext(membership: Membership): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#kept !== undefined) await keepNext(this.#kept, membership)
@@ -91,7 +94,10 @@ export class DynamicConfigFiles implements ConfigFiles {
     })
   }
 
-  /** A failure beside zoo.cfg loses nothing if the data directory also has the configuration. */
+  /**
+   * Writes a file next to zoo.cfg. A failure there is harmless if the data directory also has the
+   * configuration.
+   */
   async #beside(complaint: string, write: () => Promise<void>): Promise<void> {
     try {
       await write()
@@ -140,7 +146,10 @@ export class DynamicConfigFiles implements ConfigFiles {
   }
 }
 
-/** A first configuration equals zoo.cfg, which may change while the member is down. */
+/**
+ * Whether a configuration comes from a reconfig. The initial one only repeats zoo.cfg, which may
+ * change while the member is down.
+ */
 function isOfReconfig({ version }: Membership): boolean {
   return counterOf(zxid(version)) !== 0
 }
@@ -150,7 +159,10 @@ async function keepNext({ next }: KeptPaths, membership: Membership): Promise<vo
   else await rm(next, { force: true })
 }
 
-/** A recovery changes the voters without a transaction. `filed`: the members at the start. */
+/**
+ * Stores the configuration in the data directory if a reconfig or a recovery has changed it.
+ * `filed` is the configuration at the start.
+ */
 async function keep(
   { committed, next }: KeptPaths,
   membership: Membership,
@@ -173,12 +185,12 @@ function voterIds(membership: Membership): string {
     .join()
 }
 
-/** Keeps a proposal that is newer than the committed configuration. */
+/** Deletes the proposed configuration, unless it is newer than the committed one. */
 async function dropNext(path: string, committed: Membership): Promise<void> {
   if ((versionIn(path) ?? 0n) <= committed.version) await rm(path, { force: true })
 }
 
-/** Undefined if the file does not exist or holds no version. */
+/** Returns the version in a file, or undefined if the file is missing or has none. */
 function versionIn(path: string): bigint | undefined {
   if (!existsSync(path)) return undefined
   const version = /^version=([0-9a-f]+)$/m.exec(readText(path))?.[1]

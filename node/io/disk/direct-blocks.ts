@@ -1,16 +1,19 @@
 /**
- * Turns appends to a file into what O_DIRECT takes: whole blocks, from memory that begins at the
- * border of a block (open(2)).
+ * Turns appends to a file into what O_DIRECT takes: whole blocks, from memory that is aligned to a
+ * block (open(2)).
  */
 
-/** A multiple of the sector of nearly all disks. Others refuse the write with EINVAL. */
+/**
+ * The block size, which is a multiple of the sector size of nearly all disks. Other disks refuse
+ * the write with EINVAL.
+ */
 const BLOCK_BYTES = 4096
-/** The copy of a longer write would need too much memory. */
+/** The size limit for a direct write, because copying a longer one would need too much memory. */
 const MAX_BYTES: number = 4 << 20
 
 /**
- * V8 takes whole pages from the system for a buffer that is resizable. They need memory only once
- * they are written. Were they not aligned, the write would be refused with EINVAL.
+ * Allocates zeroed memory that is aligned to a page, as O_DIRECT requires. V8 takes whole pages
+ * from the system for a resizable buffer, and they use memory only once they are written.
  */
 export function alignedZeros(length: number): Uint8Array {
   return new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }), 0, length)
@@ -25,14 +28,16 @@ export function blockEnd(offset: number): number {
 }
 
 export class DirectBlocks {
-  /** Begins with the bytes that the file has in its last block. */
+  /**
+   * The buffer for writes. It starts with the bytes that the file already has in its last block.
+   */
   readonly #buffer = alignedZeros(MAX_BYTES)
-  /** The end of the bytes in the file. NaN, which equals no offset: it is unknown. */
+  /** The offset at which the file's data ends, or NaN if that is unknown. */
   #end = 0
 
   /**
-   * The blocks from `blockStart(at)` on as they are after this write. They are valid until
-   * `written`. Undefined: the write must go through the page cache.
+   * Returns the blocks from `blockStart(at)` on, with this write applied. They are valid until
+   * `written` is called. Returns undefined if the write must go through the page cache.
    */
   blocksFor(bytes: Uint8Array, at: number): Uint8Array | undefined {
     const head = at % BLOCK_BYTES
@@ -42,13 +47,13 @@ export class DirectBlocks {
     return this.#buffer.fill(0, head + bytes.length, length).subarray(0, length)
   }
 
-  /** The file has these bytes now, whichever way they took. */
+  /** Records that the file now has these bytes, whether or not they went through the page cache. */
   written(bytes: Uint8Array, at: number): void {
     const end = at + bytes.length
     const tail = end % BLOCK_BYTES
     if (bytes.length >= tail) this.#buffer.set(bytes.subarray(bytes.length - tail))
     else this.#buffer.set(bytes, tail - bytes.length)
-    // After a write at another place the last block is unknown for good.
+    // After a write at any other offset, the content of the last block is unknown from then on.
     this.#end = at === this.#end ? end : Number.NaN
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The free disk space for snapshots. An operator checks it before a member gets a vote: a member
- * with a full disk stops, and the quorum misses its vote.
+ * The free disk space for snapshots. The operator checks it before it makes a member a voter,
+ * because a member with a full disk would stop and weaken the quorum.
  */
 import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs'
 import { zxidOfName } from '../../storage/file-names.ts'
@@ -9,13 +9,13 @@ import type { VolumeSpace } from '../../storage/space.ts'
 export interface DiskSpace {
   /** Space that a process without root permissions may use. */
   readonly freeBytes: number
-  /** Size of the largest snapshot; 0: there is none. */
+  /** The size of the largest snapshot, or 0 if there is none. */
   readonly snapshotBytes: number
   /** Free space for transaction logs, if they have their own volume. */
   readonly logFreeBytes?: number
 }
 
-/** Undefined if a directory cannot be read. */
+/** Measures the disk space. Returns undefined if a directory can't be read. */
 export function diskSpace(snapshots: string, logs: string): DiskSpace | undefined {
   try {
     let snapshotBytes = 0
@@ -40,8 +40,8 @@ function freeBytes(directory: string): number {
 type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsFs, 'frsize'>>
 
 /**
- * `statfs` counts in `frsize`. `bsize` is the preferred size of a write, which on virtiofs is 256
- * times as large. Older versions of Node.js report only that.
+ * Converts the result of `statfs`, which counts in units of `frsize`. `bsize` is the preferred size
+ * of a write, which on virtiofs is 256 times as large. Older versions of Node.js report only that.
  */
 export function spaceOf({ bavail, blocks, bsize, frsize }: Blocks): VolumeSpace {
   const blockBytes = frsize || bsize

@@ -1,4 +1,4 @@
-/** Disk on a real file system. */
+/** Implements the Disk port on a real file system. */
 import fs from 'node:fs'
 import type { FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
@@ -30,7 +30,7 @@ const { O_CREAT, O_RDWR } = fs.constants
 export class FileDisk implements Disk {
   readonly #isLogDirect: boolean
 
-  /** `directIo`: see the key in config/keys/storage.ts. */
+  /** config/keys/storage.ts explains `directIo`. */
   constructor({ directIo = true }: { readonly directIo?: boolean } = {}) {
     this.#isLogDirect = directIo
   }
@@ -77,7 +77,8 @@ export class FileDisk implements Disk {
 
   async duplicate(file: string, to: string): Promise<void> {
     try {
-      // `truncate` and `openLog` do not change a file in place while it has other links.
+      // A hard link is safe, because `truncate` and `openLog` never change a file in place while it
+      // has other links.
       await fs.promises.link(file, to)
     } catch (error) {
       if (!NO_LINKS.has((error as NodeJS.ErrnoException).code ?? '')) throw error
@@ -87,12 +88,13 @@ export class FileDisk implements Disk {
 
   async truncate(file: string, size: number): Promise<void> {
     const found = await fs.promises.stat(file)
-    // Every start only syncs the newest log in this way. A copy would need space for its padding,
-    // which a nearly full disk does not have.
+    // Don't copy if the size stays the same, which is how every start syncs the newest log. A copy
+    // would need space for its padding, which a nearly full disk does not have.
     if (found.nlink > 1 && found.size !== size) {
       // The other links keep the part that is cut off here.
       const temporary = join(dirname(file), 'cut.tmp')
-      // This is the log itself, for which snapshots and other copies leave space.
+      // The copy becomes the log itself, so it may use the space that snapshots and other copies
+      // must leave free.
       await copy(file, temporary, { length: size, isLog: true })
       await fs.promises.rename(temporary, file)
       await this.syncDir(dirname(file))
@@ -235,7 +237,7 @@ function entriesOf(dir: string): Promise<fs.Dirent[]> {
   return fs.promises.readdir(dir, { withFileTypes: true }).catch(error => unlessMissing(error, []))
 }
 
-/** For errors on open files, Node.js does not name the file. */
+/** Adds the file's name to an error, which Node.js omits for errors on open files. */
 function naming(file: string, error: unknown): unknown {
   if (error instanceof Error && !error.message.includes(file)) error.message += ` '${file}'`
   return error

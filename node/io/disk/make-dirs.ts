@@ -3,7 +3,7 @@ import { dirname } from 'node:path'
 
 /**
  * Makes a directory and its parents. Returns the first one that was missing. The recursive `mkdir`
- * of Node.js never returns where a parent exists but takes no directories, as in /proc.
+ * of Node.js hangs if a parent exists but doesn't allow new directories, as in /proc.
  */
 export function makeDirs(dir: string): string | undefined {
   try {

@@ -15,11 +15,14 @@ import { isFull } from '../../storage/storage-error.ts'
 import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-blocks.ts'
 
 const ZEROS: Uint8Array = alignedZeros(256 << 10)
-/** Longer writes would need new blocks so often that the zeros only double the disk's work. */
+/**
+ * Only writes up to this size are padded with zeros. Longer ones need new blocks so often that
+ * padding would only double the disk's work.
+ */
 const PADDED_WRITE_MAX_BYTES: number = 64 << 10
 
 const { O_CREAT, O_EXCL, O_RDWR } = fs.constants
-/** Some platforms lack it. There, fdatasync follows each write. */
+/** Some platforms lack O_DSYNC. There, each write is followed by fdatasync. */
 const O_DSYNC: number | undefined = fs.constants.O_DSYNC
 const O_DIRECT: number | undefined = fs.constants.O_DIRECT
 
@@ -30,7 +33,7 @@ type Done = (error?: Error) => void
 
 export interface LogFlags {
   readonly sync: boolean
-  /** Writes that are synced may bypass the page cache. */
+  /** If true, synced writes may bypass the page cache. */
   readonly direct: boolean
 }
 
@@ -52,10 +55,10 @@ export async function createLog(file: string, { sync, direct }: LogFlags): Promi
 
 export class OpenLog implements LogFile {
   readonly #fd: number
-  /** The same file with O_DIRECT and O_DSYNC. */
+  /** A second descriptor for the file, opened with O_DIRECT and O_DSYNC. */
   readonly #directFd: number | undefined
   readonly #syncAfterWrite: boolean
-  /** Undefined: all writes go through the page cache. */
+  /** Undefined if all writes go through the page cache. */
   #blocks: DirectBlocks | undefined
   /** The preallocated size of the file. */
   #size = 0
@@ -111,8 +114,8 @@ export class OpenLog implements LogFile {
   }
 
   /**
-   * Waits for running writes: the system may reuse the descriptor, and they would
-   * hit another file.
+   * Closes the file once the running writes have ended. Otherwise the system could reuse the
+   * descriptor, and they would hit another file.
    */
   async close(): Promise<void> {
     if (this.#running > 0) {
@@ -124,7 +127,10 @@ export class OpenLog implements LogFile {
     await Promise.all(fds.map(fd => close(fd)))
   }
 
-  /** Whole blocks must not make the file longer. */
+  /**
+   * Returns the blocks for a direct write, unless rounding up to whole blocks would make the file
+   * longer.
+   */
   #blocksFor(bytes: Uint8Array, at: number): Uint8Array | undefined {
     if (blockEnd(at + bytes.length) > this.#size) return undefined
     return this.#blocks?.blocksFor(bytes, at)
@@ -143,14 +149,20 @@ export class OpenLog implements LogFile {
     }
   }
 
-  /** After a fault of the disk, a second attempt proves nothing. */
+  /**
+   * Whether a failed direct write may be retried through the page cache. After a disk fault, a
+   * successful retry would prove nothing.
+   */
   #mayRepeatAfter(error: NodeJS.ErrnoException): boolean {
     if (error.code !== 'EINVAL') return isFull(error)
     this.#blocks = undefined
     return true
   }
 
-  /** A write that is repeated after a full disk carries no zeros. */
+  /**
+   * Appends zeros that allocate the next blocks, except in a write that is repeated after a full
+   * disk.
+   */
   #withZeros(bytes: Uint8Array, at: number): Uint8Array[] {
     const end = at + bytes.length
     if (end <= this.#writtenTo) return [bytes]
@@ -161,7 +173,7 @@ export class OpenLog implements LogFile {
     return count === 0 ? [bytes] : [bytes, ZEROS.subarray(0, count)]
   }
 
-  /** `parts` begin with `rest`. The disk may leave out the others. */
+  /** Writes `parts`, of which only the first, `rest`, must be written completely. */
   #writeRest(rest: Uint8Array, at: number, parts: Uint8Array[], end: fs.NoParamCallback): void {
     fs.writev(this.#fd, parts, at, (error, written) => {
       if (error !== null) end(error)

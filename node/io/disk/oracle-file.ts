@@ -6,7 +6,8 @@ const YES = '1'.charCodeAt(0)
 
 /**
  * The returned function tells whether the file's first character is 1 now, and never rejects.
- * Anything else means no, also a missing file, or a mount that does not respond within `limitMs`.
+ * Anything else means no, including a missing file or a mount that does not respond within
+ * `limitMs`.
  */
 export function fileOracle(path: string, timers: Timers, limitMs: number): () => Promise<boolean> {
   let isReading = false

@@ -1,7 +1,7 @@
 /** Reads text files in the encodings that editors use. */
 import { readFileSync } from 'node:fs'
 
-/** Throws the system's error if the file cannot be read. */
+/** Reads a text file. Throws the system's error if it can't be read. */
 export function readText(path: string): string {
   return decodeText(readFileSync(path)).text
 }

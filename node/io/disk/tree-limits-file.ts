@@ -1,4 +1,7 @@
-/** The file `treeLimits` in dataDir: a line `id=bytes` for each voter. It may be missing. */
+/**
+ * The file `treeLimits` in dataDir, which has a line `id=bytes` for each voter. The file may be
+ * missing.
+ */
 import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'

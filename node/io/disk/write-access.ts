@@ -1,4 +1,4 @@
-/** Finds files that another user has left, before a member changes anything beside them. */
+/** Finds files that belong to another user, before a member changes anything in their folder. */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -22,7 +22,10 @@ export function writeAccessProblem(folders: readonly string[]): string | undefin
   return undefined
 }
 
-/** Other errors, such as a read-only file system, have their own messages later. */
+/**
+ * Checks a permission. Other errors, such as a read-only file system, count as unknown and are
+ * reported later.
+ */
 function accessTo(path: string, mode: number): 'granted' | 'denied' | 'unknown' {
   try {
     accessSync(path, mode)

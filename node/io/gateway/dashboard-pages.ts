@@ -9,7 +9,10 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { sendWhole } from '../http/http-answers.ts'
 
 const PREFIX = '/dashboard'
-/** Relative, because a proxy may serve the member below a path of its own. */
+/**
+ * The redirect to the page. It is relative, because a proxy may serve the member under a path
+ * prefix.
+ */
 export const PAGE_LOCATION = 'dashboard/'
 
 const TYPES: Readonly<Record<string, string>> = {
@@ -26,8 +29,9 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Any client can write names and values of znodes, so the browser may run only the built files.
- * The page may connect to the other members, to switch to one of them if its own member fails.
+ * Builds the Content-Security-Policy. Any client can write names and values of znodes, so the
+ * browser may run only the built files. The page may connect to the other members, to switch to one
+ * of them if its own member fails.
  */
 const policy = (hosts: readonly string[]): string =>
   [
@@ -44,8 +48,8 @@ const policy = (hosts: readonly string[]): string =>
   ].join('; ')
 
 /**
- * The grammar of a policy has no IPv6 addresses and no underscores, so those need the whole scheme.
- * Other characters could end the directive.
+ * Returns the policy's sources for a host. A policy can't express IPv6 addresses or underscores, so
+ * for those the whole scheme is allowed. Other special characters could end the directive.
  */
 function sourcesOf(host: string): readonly string[] {
   if (/^[a-z\d.-]+$/i.test(host)) return [`http://${host}:*`, `https://${host}:*`]

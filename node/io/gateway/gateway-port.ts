@@ -10,9 +10,9 @@ export interface GatewayAddress {
   /** 0 picks a free port. */
   readonly port: number
   readonly idleTimeoutMs: number
-  /** Undefined: plaintext only. */
+  /** The TLS settings, or undefined for a plaintext port. */
   readonly tls?: TlsPort | undefined
-  /** Only for a port with TLS. */
+  /** Whether a port with TLS also accepts plaintext. */
   readonly isPlaintextAllowed?: boolean
 }
 
@@ -74,12 +74,12 @@ function declineUpgrade(
 }
 
 /**
- * Closes a connection without traffic, unless its client waits for the member: the snapshot of a
- * large tree takes minutes, and a restore too.
+ * Closes a connection without traffic, unless its client is waiting for the member. A snapshot or
+ * restore of a large tree takes minutes.
  */
 function limitIdleTime(server: Server, idleTimeoutMs: number): void {
   server.on('request', (request, response) => {
-    // With this listener, Node.js leaves the decision to it.
+    // With this listener, Node.js no longer closes the connection itself at a timeout.
     response.on('timeout', () => {
       const isMemberWorking = request.complete && !response.headersSent
       if (isMemberWorking) request.socket.setTimeout(idleTimeoutMs)

@@ -36,7 +36,9 @@ const UNREAD_PONGS_MAX = 500
 /** How long clients may read their last replies when the member stops. */
 const LAST_REPLIES_MS = 1000
 
-/** Also beside the page, so that one rule of a proxy covers both. */
+/**
+ * The paths of the WebSockets. They also exist below the page, so that one proxy rule covers both.
+ */
 const WEB_SOCKET = /^(?:\/dashboard)?\/(zk|live)(?:\?|$)/
 
 const TEXT_REFUSED = 1003
@@ -46,14 +48,14 @@ export class Gateway {
   readonly #member: Server
   readonly #subjectOf: (socket: Socket) => string | undefined
   readonly #names: OwnNames
-  /** `dashboard.hosts` */
+  /** The host names from `dashboard.hosts`. */
   readonly #proxyNames: readonly string[]
-  /** Undefined: no password is needed. */
+  /** The login, or undefined if no password is needed. */
   readonly #login: PageLogin | undefined
   readonly #clients: WebSocketServer
   readonly #viewers: WebSocketServer
   readonly #live: LiveState
-  /** The dashboard has its own port, without the AdminServer. */
+  /** True if the dashboard has its own port, without the AdminServer. */
   readonly #hasOwnPort: boolean
   readonly #pages: DashboardPages
   readonly #rest: ZnodeRest
@@ -115,7 +117,7 @@ export class Gateway {
     return headers.upgrade?.toLowerCase() === 'websocket' && WEB_SOCKET.test(url)
   }
 
-  /** Returns false if the request is for the AdminServer. */
+  /** Answers a request. Returns false if it is meant for the AdminServer instead. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const path = parseUrl(request.url ?? '/', 'http://localhost')?.pathname ?? '/'
     if (this.#answerOpen(path, response)) return true
@@ -129,7 +131,10 @@ export class Gateway {
     return true
   }
 
-  /** Answers that need no log-in: the way to the page, and the probes of load balancers. */
+  /**
+   * Answers the requests that need no login: the redirect to the page, and the probes of load
+   * balancers.
+   */
   #answerOpen(path: string, response: ServerResponse): boolean {
     const { view, config } = this.#member
     if (path === '/' && (this.#hasOwnPort || config.admin.commandUrl.length > 1)) {

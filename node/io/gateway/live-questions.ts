@@ -13,11 +13,11 @@ export interface Question {
   readonly id: number
   readonly from: number
   readonly count: number
-  /** For sessions: part of an address or session id. */
+  /** For a query about sessions, a part of an address or session id. */
   readonly filter: string
-  /** For watches: this znode and its descendants. */
+  /** For a query about watches, the root of the subtree. */
   readonly path: string
-  /** For top. */
+  /** For a ranking, the figure to sort by. */
   readonly by: Figure
 }
 
@@ -28,7 +28,7 @@ const PATH_MAX_LENGTH = 1000
 /** Number of entries between two pauses for other work. */
 const STEP = 256
 
-/** Returns the error message if the text is no valid query. */
+/** Parses a query. If it is invalid, returns the error message. */
 export function questionOf(text: string): Question | string {
   let given: unknown
   try {
@@ -60,7 +60,7 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0
 }
 
-/** The rows of this member come first, then those of the `others`. */
+/** Answers a query. This member's rows come first, followed by those of the `others`. */
 export function answerQuestion(
   view: AdminView,
   question: Question,
@@ -120,7 +120,8 @@ function* sessionRows(
       if (++seen % STEP === 0) yield ''
       if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown()) continue
       const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
-      // The time of its last answer is by the clock of the other machine.
+      // The idle time is unknown, because the time of the last answer comes from the other
+      // machine's clock.
       found.push({ ...session, member, idleMs: null, watches: watched })
     }
   }

@@ -23,8 +23,8 @@ import { type Clients, type CommandUrls, RemoteClients } from './remote-clients.
 const POLL_MS = 1000
 const PING_MS = 30_000
 /**
- * Above this, the connection of a slow page is closed. The page reconnects and gets the whole
- * state.
+ * If a page has more unread bytes than this, its connection is closed. It then reconnects and gets
+ * the whole state.
  */
 const UNREAD_MAX_BYTES = 1 << 20
 const QUESTIONS_MAX = 4
@@ -38,7 +38,7 @@ interface LiveOptions {
   readonly timers: Timers
   readonly log: Log
   readonly isWritable: boolean
-  /** The dashboard has its own port, so pages get no links to AdminServers. */
+  /** True if the dashboard has its own port, so pages get no links to AdminServers. */
   readonly hasOwnPort: boolean
 }
 
@@ -53,7 +53,7 @@ export class LiveState {
   readonly #viewers = new Map<WebSocket, Viewer>()
   readonly #members = new Map<number, Member>()
   readonly #remote: RemoteClients
-  /** Newest first. */
+  /** The events of the timeline, newest first. */
   #events: readonly LiveEvent[] = []
   #alarms: readonly Alarm[] = []
   /** The ensemble when this member last had a leader. */
@@ -67,8 +67,8 @@ export class LiveState {
   }
 
   /**
-   * Something has changed in the ensemble. Without a page, only the events of this member are kept,
-   * for the next one.
+   * Handles a change in the ensemble. While no page is connected, only this member's own events are
+   * recorded for the next one.
    */
   changed(): void {
     if (this.#isCheckScheduled) return

@@ -31,10 +31,16 @@ import { systemClock } from '../clock.ts'
 import { ObserverReports } from './observer-reports.ts'
 
 const ANSWER_MS = 900
-/** The counts that give a rate are at least this far apart, since few requests are no measure. */
+/**
+ * The minimum time between the two counts that give a rate. Over a shorter time, there are too few
+ * requests to measure.
+ */
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
-/** An unlisted observer that stops falls silent before its leader reports that it has left. */
+/**
+ * How long a silent unlisted observer isn't reported. When it stops, it falls silent before its
+ * leader reports that it has left.
+ */
 const LEAVING_MS = 3000
 
 export class MemberProbe {
@@ -49,7 +55,7 @@ export class MemberProbe {
    * Members whose answer is outstanding, and whether to ask again then, because it may be outdated.
    */
   readonly #asking = new Map<number, boolean>()
-  /** Members whose last query ran into the time limit. */
+  /** Members whose last query timed out. */
   readonly #late = new Set<number>()
 
   constructor(view: AdminView, config: AdminConfig) {
@@ -101,7 +107,7 @@ export class MemberProbe {
     return members.map(member => this.#links.get(member.id) ?? this.#known(member).admin ?? '')
   }
 
-  /** Where this member's commands are, as those of all others. */
+  /** The path of this member's commands, which is assumed to be the same on all members. */
   get commandUrl(): string {
     return this.#config.commandUrl
   }
@@ -140,7 +146,7 @@ export class MemberProbe {
     })
   }
 
-  /** The AdminServer is expected at the same port as that of this member. */
+  /** Returns the URL of a member's AdminServer, which is assumed to use the same port as ours. */
   #adminUrl(id: number, host: string): string {
     const scheme = this.#config.forceHttps ? 'https' : 'http'
     return this.#urls.get(id) ?? `${scheme}://${hostAndPort(host, this.#config.address.port)}`
@@ -153,7 +159,10 @@ export class MemberProbe {
     return { id, isVoter, address: client ? hostAndPort(client.host, client.port) : null, admin }
   }
 
-  /** Also notes the observers of a voter. Undefined unless the expected member answers. */
+  /**
+   * Queries a member, and notes the observers that a voter reports. Returns undefined unless the
+   * expected member answers.
+   */
   async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
     const url = `${known.admin}${this.#config.commandUrl}`
     const commands = ['monitor', 'zabstate', 'disk', ...(known.isVoter ? ['observers'] : [])]
@@ -170,7 +179,10 @@ export class MemberProbe {
     return monitor && zabState && disk && { monitor, zabState, disk }
   }
 
-  /** The observer is connected to a voter, so it is neither down nor looking for a leader. */
+  /**
+   * Queries an unlisted observer. It is connected to a voter, so it is neither down nor looking for
+   * a leader.
+   */
   async #askUnlisted({ id, host }: ConnectedObserver): Promise<Member | undefined> {
     const known = { id, isVoter: false, address: host, admin: this.#adminUrl(id, host) }
     const answers = await this.#answersOf(known)
@@ -184,7 +196,10 @@ export class MemberProbe {
     return { ...state, role: 'observing', admin: null }
   }
 
-  /** Undefined after a single time-out, which a busy member causes too. */
+  /**
+   * Queries a member. A single timeout gives undefined instead of `down`, because the member may
+   * only be busy.
+   */
   async #ask(member: MemberView): Promise<Member | undefined> {
     const known = this.#known(member)
     const askedAtMs = systemClock.monotonicMs()
@@ -216,7 +231,10 @@ export class MemberProbe {
     return this.#withLead(memberOf({ ...known, admin }, answers, before, now))
   }
 
-  /** With `leaderServes=no`, the leader accepts no clients, and reports no role. */
+  /**
+   * Corrects the role of a leader with `leaderServes=no`, which accepts no clients and reports no
+   * role.
+   */
   #withLead(state: Member): Member {
     const { phase, leaderId } = this.#view.quorum() ?? {}
     const isLeader = phase === 'broadcast' && leaderId === state.id && state.role !== 'down'
@@ -224,8 +242,9 @@ export class MemberProbe {
   }
 
   /**
-   * The server line may have a wildcard such as 0.0.0.0, or no address for clients: then every
-   * member has the same `clientPort`, unless it shares its machine with another one.
+   * Returns a member's client address. The server line may have a wildcard such as 0.0.0.0, or no
+   * address for clients: then every member has the same `clientPort`, unless it shares its machine
+   * with another one.
    */
   #clientAddressOf(member: MemberView): HostAndPort | undefined {
     const { id, clientAddress, quorumAddresses } = member

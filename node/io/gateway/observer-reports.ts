@@ -1,8 +1,14 @@
-/** Which observers are connected to the leader and the observer masters, as they last reported. */
+/**
+ * Tracks which observers are connected to the leader and the observer masters, as they last
+ * reported.
+ */
 import type { Clock } from '../../../lib/base/ports.ts'
 import type { ConnectedObserver } from '../../../lib/wire/admin-answers.ts'
 
-/** An overloaded leader misses some queries, and its observers must not vanish each time. */
+/**
+ * How long a report stays valid. An overloaded leader misses some queries, and its observers must
+ * not vanish each time.
+ */
 const VALID_MS = 10_000
 
 interface Report {

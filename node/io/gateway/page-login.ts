@@ -18,7 +18,7 @@ export interface Refusal {
 }
 
 export interface Entry {
-  /** Undefined: the request is allowed. */
+  /** Why the request is refused, or undefined if it is allowed. */
   readonly refusal?: Refusal
   /** Headers for the response. */
   readonly headers: Readonly<Record<string, string>>
@@ -79,7 +79,7 @@ export class PageLogin {
     return { headers: { 'Set-Cookie': `${name}=${cookie}; ${rules}` } }
   }
 
-  /** `username:password` */
+  /** Reads the credentials as `username:password`. */
   #read(): string | undefined {
     try {
       const [username = '', password = ''] = ['username', 'password'].map(name =>
@@ -102,7 +102,10 @@ export class PageLogin {
   }
 }
 
-/** Browsers share cookies between the ports of a host, such as those of two port-forwards. */
+/**
+ * Returns a cookie name that is specific to the port, because browsers share cookies between all
+ * ports of a host, such as two port-forwards.
+ */
 function cookieName(host: string | undefined): string {
   return `zkcluster-${/:(\d+)$/.exec(host ?? '')?.[1] ?? 'dashboard'}`
 }

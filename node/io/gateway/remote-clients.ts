@@ -15,7 +15,7 @@ type WatchedPaths = ReadonlyMap<string, readonly string[]>
 
 export interface RemoteWatches {
   readonly data: WatchedPaths
-  /** Apache's members and earlier releases do not list them. */
+  /** The child watches, which Apache's members and earlier releases don't list. */
   readonly children: WatchedPaths | undefined
 }
 
@@ -26,11 +26,14 @@ export interface Clients {
   readonly watches: RemoteWatches | Missing
 }
 
-/** The URL of the commands, by member. Undefined: its AdminServer is known not to answer. */
+/**
+ * The URL of each member's commands. It is undefined if that member's AdminServer is known not to
+ * answer.
+ */
 export type CommandUrls = ReadonlyMap<number, string | undefined>
 
 const ANSWER_MS = 3000
-/** All pages and all keys that a user types share one answer for this long. */
+/** How long an answer is cached. All open pages share it, as does every keystroke in a filter. */
 const FRESH_MS = 2000
 
 export class RemoteClients {
@@ -42,7 +45,7 @@ export class RemoteClients {
     this.#clock = clock
   }
 
-  /** Never rejects. */
+  /** Asks the members for their clients. It never rejects. */
   ask(urls: CommandUrls): Promise<readonly Clients[]> {
     if (this.#asked === undefined || this.#clock.monotonicMs() - this.#answeredAtMs > FRESH_MS) {
       this.#answeredAtMs = Number.POSITIVE_INFINITY

@@ -1,6 +1,6 @@
 /**
  * Several HTTP clients may share a session, and a slow one must not delay the others. So the
- * answers of each HTTP connection count by themselves towards the memory of clients.
+ * answers of each HTTP connection are counted separately towards the memory of clients.
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -10,7 +10,7 @@ import type { Pipeline } from '../../pipeline/pipeline.ts'
 
 const unreadOf = new WeakMap<Socket, Set<ServerResponse>>()
 
-/** Call this when the answer is written. */
+/** Counts an answer until its client has read it. Call this when the answer is written. */
 export function countUnread(pipeline: Pipeline, remote: Remote, response: ServerResponse): void {
   const { socket } = response.req
   if (socket.destroyed || response.writableLength === 0) return

@@ -24,7 +24,6 @@ interface Answer {
   readonly stat?: Stat
 }
 
-/** A parsed request. */
 interface ParsedRequest {
   readonly path: string
   readonly query: URLSearchParams
@@ -51,7 +50,7 @@ const STATUS: ReadonlyMap<number, number> = new Map<number, number>([
   [ErrorCode.throttledOp, 503],
 ])
 
-/** A refused request. The message is sent to the client. */
+/** Thrown for a request that is refused. The message is sent to the client. */
 class Refused extends Error {
   readonly status: number
 
@@ -168,7 +167,10 @@ const OPTIONS: Readonly<Record<string, string>> = {
   POST: 'sequential',
 }
 
-/** `?ephemeral` must not create a persistent znode. Libraries add `_` to bypass caches. */
+/**
+ * Refuses unknown parameters, so that `?ephemeral` can't silently create a persistent znode. `_` is
+ * allowed, because libraries add it to bypass caches.
+ */
 function refuseUnknown(names: Iterable<string>, method: string): void {
   const known = OPTIONS[method]
   for (const name of names) {
@@ -192,8 +194,8 @@ function statusOf(error: unknown): number {
 }
 
 /**
- * Uses the raw URL, because parsing resolves `..`: a request for a znode with that name would
- * change its parent.
+ * Extracts the znode's path from the raw URL. Parsing the URL would resolve `..`, so a request for
+ * a znode with that name would change its parent.
  */
 function pathOf(url: string): string {
   const sent = url.replace(/^https?:\/\/[^/]*/i, '').replace(/[?#].*$/s, '')
@@ -214,7 +216,7 @@ function versionOf(header: string | undefined): number {
   throw new Refused(400, 'If-Match: expected the ETag of an answer')
 }
 
-/** `?name` and `?name=true` */
+/** Whether a flag is set, as `?name` or `?name=true`. */
 function isFlagSet(query: URLSearchParams, name: string): boolean {
   return query.has(name) && query.get(name)?.toLowerCase() !== 'false'
 }

@@ -19,7 +19,10 @@ import type { Server } from '../../server.ts'
 const IDLE_MS = 3000
 /** Time limit for a reply. Without a quorum there may be none for long. */
 const ANSWER_MS = 10_000
-/** A list of names becomes strings, and then JSON. */
+/**
+ * The memory needed per byte of a reply, because a list of names is converted to strings and then
+ * to JSON.
+ */
 const PARSED_PER_BYTE = 4
 
 export interface Credentials {
@@ -58,13 +61,13 @@ export class ZnodeSession implements Transport {
   #isAttached = false
   #isEnded = false
   #nextXid = 1
-  /** Received since the last whole reply. */
+  /** The bytes received since the last complete reply. */
   #partialBytes = 0
   #idle: NodeJS.Timeout | undefined = undefined
 
   /**
-   * `onEnd` is called when the session accepts no more requests: already in the constructor if the
-   * member accepts no more clients.
+   * `onEnd` is called when the session accepts no more requests. If the member accepts no more
+   * clients, that already happens in the constructor.
    */
   constructor(
     member: Server,
@@ -165,7 +168,10 @@ export class ZnodeSession implements Transport {
     if (this.#isAttached) this.#push()
   }
 
-  /** Uses a new turn, since the member processes one client at a time. */
+  /**
+   * Sends the requests in a new turn of the event loop, because the member processes one client at
+   * a time.
+   */
   #push(): void {
     const frames = this.#requests.take()
     setImmediate(() => {

@@ -58,7 +58,7 @@ export class AdminGuard {
     return !mayBePage(request) || originRefusal(request, this.#names) === undefined
   }
 
-  /** Undefined if the credentials have all permissions on the root. */
+  /** Returns a refusal unless the credentials have all permissions on the root znode. */
   authorize(request: IncomingMessage): Refusal | undefined {
     const header = request.headers.authorization
     if (header === undefined) {
@@ -75,7 +75,10 @@ export class AdminGuard {
     return REFUSALS[verdict]
   }
 
-  /** Other machines may run each changing command once per interval. */
+  /**
+   * Applies the rate limit. Other machines may run each command that changes something once per
+   * interval.
+   */
   limit(name: string, request: IncomingMessage, nowMs: number): Refusal | undefined {
     if (this.isLocal(request)) return undefined
     let limiter = this.#limiters.get(name)
@@ -88,7 +91,10 @@ export class AdminGuard {
   }
 }
 
-/** `trustsForwardedFor`: the last entry of X-Forwarded-For, which the proxy in front wrote. */
+/**
+ * Returns the caller's address. With `trustsForwardedFor`, that is the last entry of
+ * X-Forwarded-For, which the nearest proxy has written.
+ */
 export function callerAddress(
   { headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>,
   trustsForwardedFor: boolean,

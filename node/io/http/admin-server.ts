@@ -1,4 +1,4 @@
-/** The AdminServer: HTTP around node/admin/commands.ts. */
+/** The AdminServer, which serves node/admin/commands.ts over HTTP. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
@@ -36,7 +36,7 @@ export interface AdminServerOptions extends AdminGuardOptions {
   readonly pod?: PodFacts | undefined
   /** `admin.commandURL`, such as `/commands`. */
   readonly commandUrl: string
-  /** Shares the port. */
+  /** The dashboard's gateway, if it shares the port. */
   readonly gateway?: Gateway | undefined
 }
 
@@ -127,7 +127,10 @@ class AdminHttp {
     return sendPieces(this.#options.slices, response, { contentType: 'application/json', pieces })
   }
 
-  /** Local callers may reset statistics and change settings without credentials. */
+  /**
+   * Checks requests from other machines. Only local callers may reset statistics and change
+   * settings without credentials.
+   */
   #refuseRemote(name: string, request: IncomingMessage): Refusal | undefined {
     if (this.#guard.isLocal(request)) return undefined
     const nowMs = this.#options.clock.monotonicMs()
@@ -141,7 +144,10 @@ class AdminHttp {
     else sendJson(response, page.status, page.body)
   }
 
-  /** Empty for the listing, undefined for a path outside the command URL. */
+  /**
+   * Returns the command in a path. It is '' for the listing, and undefined for a path outside the
+   * command URL.
+   */
   #commandName(pathname: string): string | undefined {
     const { commandUrl } = this.#options
     if (pathname === commandUrl) return ''
@@ -177,7 +183,8 @@ class AdminHttp {
     if (!snapshots.isRestorable) {
       return sendAnswer(response, 500, operation, 'needs serializeLastProcessedZxid.enabled=true')
     }
-    // Before the limiter, so that the administrator can follow the remedy and try again.
+    // Check this before the rate limit, so that the administrator can apply the remedy and try
+    // again at once.
     const restoreRefusal = operation === 'restore' ? snapshots.restoreRefusal() : undefined
     if (restoreRefusal !== undefined) {
       metrics.restore_error_count.value++
@@ -222,7 +229,7 @@ class AdminHttp {
     sendJson(response, status, [...commandAnswer(SHED, Object.entries(fields), error)].join(''))
   }
 
-  /** For commands that need POST and credentials, also from this machine. */
+  /** Checks a command that needs POST and credentials even if it comes from this machine. */
   #refusePost(name: string, request: IncomingMessage): Refusal | undefined {
     const refused = this.#guard.authorize(request)
     if (refused !== undefined) return refused
@@ -270,7 +277,7 @@ class AdminHttp {
   }
 }
 
-/** UTF-8, without a byte order mark. Undefined: the body is too long. */
+/** Reads the body as UTF-8, without a byte order mark. Returns undefined if it is too long. */
 async function readBody(request: IncomingMessage, maxBytes: number): Promise<string | undefined> {
   let body = Buffer.alloc(0)
   for await (const chunk of request.iterator({ destroyOnReturn: false })) {
@@ -280,7 +287,7 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<str
   return new TextDecoder().decode(body)
 }
 
-/** A malformed escape stays unchanged: it matches no command anyway. */
+/** Decodes a path. A malformed escape is left as it is, because it matches no command anyway. */
 function decodePath(text: string): string {
   try {
     return decodeURIComponent(text)

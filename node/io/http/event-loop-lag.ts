@@ -28,7 +28,7 @@ export const LAG_NAMES: readonly string[] = Object.keys(LAGS).map(name => PREFIX
 interface LagSample {
   readonly name: string
   readonly help: string
-  /** Seconds; NaN before the first round. */
+  /** The delay in seconds, or NaN before the first measurement. */
   readonly value: number
 }
 

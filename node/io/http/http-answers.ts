@@ -22,7 +22,10 @@ export function sendWhole(
 /** Shorter answers are sent as a whole with their length, as Apache does. */
 const SHORT_LENGTH = 64 << 10
 
-/** Resolves when everything is sent or the connection has closed. Rejects if a piece throws. */
+/**
+ * Sends a long answer piece by piece. Resolves when everything is sent or the connection has
+ * closed. Rejects if a piece throws.
+ */
 export function sendPieces(
   slices: Slices,
   response: ServerResponse,

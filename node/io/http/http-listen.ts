@@ -12,14 +12,14 @@ export interface RunningServer {
   close(): Promise<void>
 }
 
-/** Binds; rejects with the system's error (EADDRINUSE, EACCES …). */
+/** Starts listening. Rejects with the system's error, such as EADDRINUSE or EACCES. */
 export async function listen(
   server: Server,
   host: string,
   port: number,
   descriptors: Descriptors = DESCRIPTORS,
 ): Promise<RunningServer> {
-  // The first listener: if the limit is reached, later ones get a closed socket, as if the
+  // This listener runs first. If the limit is reached, the others see a closed socket, as if the
   // client had left.
   server.prependListener('connection', socket => void descriptors.take(socket, LEFT_BY.http))
   const bound = await bind(server, { port, host: await bindHost(host) })
@@ -27,8 +27,8 @@ export async function listen(
 }
 
 /**
- * Like `listen`, for a port with HTTPS. `onPlain` is called for each plaintext connection;
- * undefined: those are closed.
+ * Like `listen`, for a port with HTTPS. `onPlain` is called for each plaintext connection. Without
+ * it, such connections are closed.
  */
 export async function listenTls(
   server: HttpServer,

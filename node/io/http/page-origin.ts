@@ -25,8 +25,8 @@ export function ownNames(view: AdminView, hostNames: readonly string[] = []): Ow
 const INTERNAL = /^[^.]+$|\.(?:localhost|local|internal|svc)$/
 
 /**
- * Why the request is refused. Undefined if it comes from a page of this host and port, or from a
- * program. `proxyNames`: hosts of proxies, which may replace the Host header.
+ * Returns why a request is refused, or undefined if it comes from a program or from a page of this
+ * host and port. `proxyNames` are the hosts of proxies, which may replace the Host header.
  */
 export function originRefusal(
   { headers, socket }: { readonly headers: IncomingMessage['headers']; readonly socket: object },
@@ -75,8 +75,8 @@ export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): 
 
 /**
  * Whether a request may come from a web page. Scripts of a page can change some of these headers,
- * but cannot remove them. Browsers send either all `Sec-Fetch-` headers or none, Node.js sends
- * one.
+ * but cannot remove them. Browsers send either all `Sec-Fetch-` headers or none, whereas Node.js
+ * sends only one.
  */
 export function mayBePage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   if ('sec-fetch-mode' in headers && !('sec-fetch-site' in headers)) return false

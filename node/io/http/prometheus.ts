@@ -31,7 +31,7 @@ import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 const OPEN_FDS = 'process_open_fds'
-/** Clients may wait this long for one metric of a collection. */
+/** If collecting one metric takes longer than this, clients are served before the next one. */
 const LONG_MS = 1
 
 /** The longest period of a timer. */
@@ -88,7 +88,7 @@ export class PrometheusExporter implements PrometheusView {
     })
   }
 
-  /** NaN if the window has no observations. */
+  /** Returns a quantile over the scrape window, or NaN if the window has no observations. */
   quantile(summary: Summary, q: number): number {
     return summary.quantileSince(this.#window.begin(summary), q) ?? Number.NaN
   }
@@ -117,7 +117,10 @@ export class PrometheusExporter implements PrometheusView {
     }
   }
 
-  /** The text for a scrape. `names` selects samples by their full name; empty selects all. */
+  /**
+   * The text for a scrape. `names` selects samples by their full names, and an empty list selects
+   * all.
+   */
   async scrape(names: readonly string[]): Promise<Pieces> {
     await this.collect()
     return this.#text(new Set(names))
@@ -267,7 +270,10 @@ export async function makePrometheusExporter(
   return exporter
 }
 
-/** prom-client lists all descriptors, which takes long with many connections. */
+/**
+ * Replaces prom-client's count of descriptors, which lists them all and is slow with many
+ * connections.
+ */
 function countDescriptors(gauge: typeof Gauge, registry: Registry): void {
   if (registry.getSingleMetric(OPEN_FDS) === undefined) return
   registry.removeSingleMetric(OPEN_FDS)

@@ -23,15 +23,15 @@ export class ScrapeWindow {
   #scrapedStep = Number.POSITIVE_INFINITY
 
   /**
-   * The distribution at the start of the window; undefined: the window starts before
-   * the first mark.
+   * The distribution at the start of the window, or undefined if the window starts before the first
+   * mark.
    */
   begin(summary: Summary): SummaryMark | undefined {
     const first = this.#firstStep
     return this.#marks.get(summary)?.findLast(({ step }) => step <= first)?.mark
   }
 
-  /** A scrape has finished. The next one covers the time from now on. */
+  /** Records that a scrape has finished, so that the next one covers the time from now on. */
   scraped(): void {
     this.#scrapedStep = this.#step
   }

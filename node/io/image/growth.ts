@@ -1,6 +1,6 @@
 /**
  * When a chart grows from one replica, the new pods start while the first one is still standalone.
- * They are a quorum, and would begin an ensemble with an empty tree.
+ * They would form a quorum, and begin an ensemble with an empty tree.
  */
 import { askPlainWord } from '../../../lib/base/io/ask.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'
@@ -11,7 +11,10 @@ import { listFolder } from './list-folder.ts'
 
 const ANSWER_MS = 3000
 
-/** An empty member beside a standalone server elects no leader until it has heard every voter. */
+/**
+ * Makes an empty member wait for every voter before it elects a leader, if another listed server is
+ * still standalone.
+ */
 export async function deferToStandalone(config: Config): Promise<Config> {
   const { quorum, client } = config
   if (quorum === undefined || !isEmpty(config, listFolder)) return config

@@ -21,7 +21,7 @@ function announceHealthPort(
   listeners: Listeners,
 ): void {
   const { admin, client } = config
-  // The AdminServer is preferred, because its requests do not show in the clients' statistics.
+  // The AdminServer is preferred, because its requests don't appear in the clients' statistics.
   const hasHttp = listeners.adminPort !== undefined && !admin.forceHttps
   const address = hasHttp ? { ...admin.address, port: listeners.adminPort } : client.plain
   if (address === undefined) return

@@ -7,11 +7,14 @@ import { ConfigError } from '../../config/problems.ts'
 const LIMIT_MS = 10_000
 const FLAGS: readonly string[] = ['JVMFLAGS', 'SERVER_JVMFLAGS', 'CLIENT_JVMFLAGS']
 
-/** After a syntax error bash would go on without the rest of the file, so it checks first. */
+/**
+ * The script that runs the files. It checks their syntax first, because bash would otherwise skip
+ * the rest of a file after an error and continue.
+ */
 const SCRIPT = `for file; do bash -n "$file" || exit; . "$file" >&2; done
 printf '%s\\0' ${FLAGS.map(name => `"\${${name}-}"`).join(' ')}`
 
-/** Those that exist, in the order of Apache's zkEnv.sh. */
+/** Returns the files that exist, in the order in which Apache's zkEnv.sh runs them. */
 export function shellFilesIn(folder: string): readonly string[] {
   return ['zookeeper-env.sh', 'java.env']
     .map(name => join(folder, name))
@@ -19,8 +22,8 @@ export function shellFilesIn(folder: string): readonly string[] {
 }
 
 /**
- * The environment with the flags for Java that the files set. Only a stand-in runs them: other
- * images may have no shell. Throws ConfigError.
+ * Runs the files, and returns the environment with the Java flags that they set. Only the drop-in
+ * images do this, because other images may have no shell. Throws ConfigError.
  */
 export function withShellFiles(
   environment: Environment,
@@ -32,7 +35,7 @@ export function withShellFiles(
   const { spawnSync } = process.getBuiltinModule('node:child_process')
   const { status, stdout } = spawnSync('bash', ['-c', SCRIPT, 'bash', ...files], {
     env: { ...Object.fromEntries(environment), ZOOCFGDIR: folder },
-    // Messages of the shell quote lines, which may hold passwords.
+    // Discard the shell's error messages, because they quote lines that may contain passwords.
     stdio: ['ignore', 'pipe', 'ignore'],
     encoding: 'utf8',
     timeout: LIMIT_MS,
@@ -46,7 +49,9 @@ export function withShellFiles(
   return new Map([...environment, ...FLAGS.map((name, i) => [name, values[i] ?? ''] as const)])
 }
 
-/** bash would skip an assignment behind a byte order mark. */
+/**
+ * Refuses a file with a byte order mark, because bash would skip the assignment that follows it.
+ */
 function checkEncoding(file: string): void {
   const text = readFileSync(file, 'utf8')
   if (!text.startsWith('\ufeff') && !text.includes('\0')) return

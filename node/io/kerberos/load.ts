@@ -1,4 +1,4 @@
-/** Kerberos of a member. This file is loaded only if a JAAS section asks for it. */
+/** Sets up Kerberos for a member. This file is loaded only if a JAAS section asks for it. */
 import { accessSync, constants } from 'node:fs'
 import type { Log } from '../../../lib/base/ports.ts'
 import { openAcceptor } from '../../../lib/kerberos/io/gss.ts'
@@ -7,16 +7,19 @@ import type { Config } from '../../config/config.ts'
 import { type LinkKerberos, MemberTickets } from './member-tickets.ts'
 
 export interface MemberKerberos {
-  /** Undefined: clients do not use Kerberos. */
+  /** Accepts the clients' tickets. Undefined if clients don't use Kerberos. */
   readonly clients: Acceptor | undefined
-  /** Undefined: members do not use Kerberos with each other. */
+  /** Undefined if the members don't use Kerberos with each other. */
   readonly links: LinkKerberos | undefined
 }
 
-/** Memory that Linux and its containers offer as a folder. */
+/** A folder in memory, which Linux and its containers provide. */
 const MEMORY = '/dev/shm'
 
-/** Needs no KDC. Throws if the library or krb5.conf is missing, or a keytab lacks its principal. */
+/**
+ * Loads the library and the keys, without contacting the KDC. Throws if the library or krb5.conf is
+ * missing, or a keytab lacks its principal.
+ */
 export function loadKerberos({ auth, quorum }: Config, log: Log): MemberKerberos {
   const { configPath } = auth.kerberos
   if (configPath !== undefined) {
@@ -32,7 +35,7 @@ export function loadKerberos({ auth, quorum }: Config, log: Log): MemberKerberos
   const clients = open(auth.sasl.service)
   const { service, kerberosLogin: login } = quorum?.sasl ?? {}
   if (quorum === undefined || (service ?? login) === undefined) return { clients, links: undefined }
-  // Only as a check: with a wrong keytab, the member would run without ever joining.
+  // Open the keytab only to check it. With a wrong one, the member would run but never join.
   if (login?.keytab !== undefined) open({ ...login, keytab: login.keytab })
   return { clients, links: new MemberTickets(quorum, open(service), log) }
 }

@@ -17,17 +17,26 @@ import type { QuorumConfig } from '../../config/config.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 
 export interface LinkKerberos {
-  /** From now on `known` gives the configurations whose members may connect and get tickets. */
+  /**
+   * Starts fetching tickets. `known` returns the configurations whose members may connect, and for
+   * which tickets are needed.
+   */
   start(known: () => readonly Membership[]): void
   stop(): void
-  /** Undefined: other members log in with a password. */
+  /**
+   * Begins the accepting side of a login. Returns undefined if other members log in with a
+   * password.
+   */
   accept(): SaslSide | undefined
-  /** Undefined: this member logs in with a password. Rejects if there is no ticket. */
+  /**
+   * Begins a login at another member. Returns undefined if this member uses a password, and rejects
+   * if there is no ticket.
+   */
   open(host: string): Promise<Opening> | undefined
 }
 
 const CHECK_MS = 1000
-/** DNS may change, or may not know a new member yet. */
+/** How often names are resolved again, because DNS may change or may not know a new member yet. */
 const LOOK_UP_AGAIN_MS = 30_000
 
 interface CanonicalName {
@@ -95,7 +104,10 @@ export class MemberTickets implements LinkKerberos {
     this.#tickets?.renew(services)
   }
 
-  /** Apache names a member with several addresses after the last one. */
+  /**
+   * Returns the principal of the member at a host. For a member with several addresses, Apache uses
+   * the last one.
+   */
   async #serviceAt(host: string): Promise<string> {
     const { servicePrincipal, canonicalizesHosts } = this.#quorum.sasl
     const member = this.#members.find(({ addresses }) => addresses.some(at => at.host === host))
@@ -103,7 +115,10 @@ export class MemberTickets implements LinkKerberos {
     return withHost(servicePrincipal, canonicalizesHosts ? await this.#canonical(last) : last)
   }
 
-  /** Waits for DNS only the first time, and keeps a name when DNS fails. */
+  /**
+   * Returns a host's canonical name. It waits for DNS only the first time, and keeps the last name
+   * if DNS fails.
+   */
   async #canonical(host: string): Promise<string> {
     const nowMs = performance.now()
     const before = this.#names.get(host)

@@ -20,7 +20,9 @@ export class AuditLog implements Audit {
   readonly #sink: AuditSink
   readonly #user: string
 
-  /** `user` runs the process, and is logged for events that no client caused. */
+  /**
+   * `user` is the user that runs the process. It is logged for events that no client has caused.
+   */
   constructor(clock: Clock, sink: AuditSink, user: string) {
     this.#clock = clock
     this.#sink = sink
@@ -132,7 +134,10 @@ export class AuditFile implements AuditSink {
     this.#sizeBytes = 0
   }
 
-  /** Reports at intervals: on a full disk, thousands of lines are lost every second. */
+  /**
+   * Counts lost lines and reports them at intervals, because a full disk loses thousands every
+   * second.
+   */
   #lose(sizeBytes: number, error: unknown): void {
     this.#lostBytes += sizeBytes
     const nowMs = performance.now()

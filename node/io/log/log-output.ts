@@ -7,15 +7,15 @@ type Output = Pick<Writable, 'write' | 'writableLength'>
 const STDOUT = 1
 
 /**
- * If the output is a file, a failed write throws, and later lines are written again once
- * that is possible.
+ * Returns standard output. If it is a file, a failed write throws, but later writes work again once
+ * the disk allows it.
  */
 export function standardOutput(): Output {
   // The reader of the log may exit.
   process.stdout.on('error', () => undefined)
   const kind = fstatSync(STDOUT)
   if (kind.isFIFO() || kind.isSocket() || process.stdout.isTTY) return process.stdout
-  // The stream of Node.js would stop for good after a single full disk.
+  // Write directly, because the stream of Node.js would stop for good after the disk was full once.
   return { writableLength: 0, write: (line: string) => writeSync(STDOUT, line) > 0 }
 }
 
