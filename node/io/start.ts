@@ -7,8 +7,9 @@ import { setFlagsFromString } from 'node:v8'
 import { CpuLimit } from '../../lib/base/io/control-groups.ts'
 import { standsInFor } from '../config/image/layout.ts'
 import { inPackage } from './package-root.ts'
-import { EXIT_INVALID } from './process/exit-codes.ts'
+import { EXIT_DATA_DIR, EXIT_INVALID } from './process/exit-codes.ts'
 import { environmentOf, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
+import { awaitMounts, mountProblem } from './process/mounts.ts'
 import { IS_OLDER_NODE } from './process/older-node.ts'
 import { prepareFiles, runIfProgram } from './process/run-program.ts'
 import { v8Flags } from './process/v8-flags.ts'
@@ -42,6 +43,11 @@ const { values, positionals } = parseOrExplain()
 
 // Each kind of start loads only the modules that it needs.
 if (values.check) {
+  const unmounted = mountProblem(positionals)
+  if (unmounted !== undefined) {
+    process.stdout.write(`Error: ${unmounted}\n`)
+    process.exit(EXIT_INVALID)
+  }
   const { checkConfig } = await import('./check/check-config.ts')
   const { config } = loadMemberConfig(positionals, environmentOf(process.env))
   const { text, isValid } = await checkConfig(config)
@@ -154,6 +160,7 @@ async function loadOwnConfig(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
 ): Promise<MemberSettings> {
+  if (!(await awaitMounts(args))) process.exit(EXIT_DATA_DIR)
   const settings = loadMemberConfig(args, environment)
   if (standsInFor(environment) === undefined) return settings
   const { deferToStandalone } = await import('./image/growth.ts')

@@ -1,0 +1,117 @@
+/**
+ * A disk with the option `nofail` or `_netdev` may be mounted after the member has been started.
+ * Until then its mount point is an empty folder, where a server would begin a new tree, which the
+ * mount then hides. So a start waits for the disks that this machine is configured to mount.
+ */
+import { readdirSync, readlinkSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import { parseProperties } from '../../config/properties.ts'
+import { readText } from '../disk/text-file.ts'
+
+/** As long as systemd waits for a device. */
+const WAIT_MS = 90_000
+const POLL_MS = 250
+/** The limit of Linux. */
+const LINKS_MAX = 40
+
+interface Mount {
+  readonly point: string
+  /** The file that configures the mount. */
+  readonly source: string
+}
+
+/** Returns whether the disks have appeared in time. `args` are those of the start. */
+export async function awaitMounts(args: readonly string[]): Promise<boolean> {
+  const endMs = performance.now() + WAIT_MS
+  let problem = mountProblem(args)
+  if (problem === undefined) return true
+  process.stderr.write(`Waiting up to ${WAIT_MS / 1000} seconds for a disk: ${problem}\n`)
+  while (problem !== undefined && performance.now() < endMs) {
+    await pause(POLL_MS)
+    problem = mountProblem(args)
+  }
+  if (problem !== undefined) process.stderr.write(`Gave up waiting for a disk: ${problem}\n`)
+  return problem === undefined
+}
+
+/** Undefined if the disks of zoo.cfg and of the data are mounted. Tests pass another `root`. */
+export function mountProblem(args: readonly string[], root: string = '/'): string | undefined {
+  const absent = absentMounts(root)
+  if (absent.length === 0) return undefined
+  for (const path of pathsOf(args)) {
+    const real = `${followLinks(resolve(path))}/`
+    const mount = absent.find(({ point }) => real.startsWith(`${point}/`))
+    if (mount === undefined) continue
+    return shownName(
+      `${mount.point} is not mounted, but ${path} belongs there. Mount the disk, or remove it from ${mount.source} if it is no longer used.`,
+    )
+  }
+  return undefined
+}
+
+function absentMounts(root: string): readonly Mount[] {
+  const table = readSystemFile(join(root, 'proc/self/mounts'))
+  // Only Linux has this table.
+  if (table === '') return []
+  const present = new Set(pointsIn(table))
+  const fstab = join(root, 'etc/fstab')
+  const enabledUnits = pathsIn(join(root, 'etc/systemd/system'), /\.(wants|requires)$/).flatMap(
+    folder => pathsIn(folder, /\.mount$/),
+  )
+  return [
+    ...pointsIn(readSystemFile(fstab)).map(point => ({ point, source: fstab })),
+    ...enabledUnits.flatMap(source => {
+      const point = /^\s*Where\s*=\s*(\/.*?)\s*$/m.exec(readSystemFile(source))?.[1]
+      return point === undefined ? [] : [{ point, source }]
+    }),
+  ]
+    .map(({ point, source }) => ({ point: followLinks(resolve(point)), source }))
+    .filter(({ point }) => point !== '/' && !present.has(point))
+}
+
+function pathsIn(folder: string, pattern: RegExp): readonly string[] {
+  try {
+    return readdirSync(folder).flatMap(name => (pattern.test(name) ? [join(folder, name)] : []))
+  } catch {
+    return []
+  }
+}
+
+/** The second column of a table in the format of fstab(5), which writes a space as \040. */
+function pointsIn(table: string): readonly string[] {
+  return Array.from(table.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*)/gm), ([, point = '']) =>
+    point.replace(/\\([0-7]{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    ),
+  )
+}
+
+/** The whole configuration can't be loaded yet, because it includes `myid` from the data disk. */
+function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
+  if (dataDir !== undefined) return [join(dataDir, 'version-2')]
+  if (zooCfg === undefined) return []
+  try {
+    const { entries } = parseProperties(readText(zooCfg))
+    const folders = ['dataDir', 'dataLogDir'].flatMap(key => entries.get(key)?.trim() ?? [])
+    return [zooCfg, ...folders.map(folder => join(folder, 'version-2'))]
+  } catch {
+    // Loading the configuration reports this.
+    return [zooCfg]
+  }
+}
+
+/** Unlike `realpath`, this also follows a link whose target doesn't exist yet. */
+function followLinks(path: string, followed: { links: number } = { links: 0 }): string {
+  if (path === dirname(path)) return path
+  const folder = followLinks(dirname(path), followed)
+  const own = join(folder, basename(path))
+  try {
+    const target = resolve(folder, readlinkSync(own))
+    return ++followed.links > LINKS_MAX ? own : followLinks(target, followed)
+  } catch {
+    return own
+  }
+}
