@@ -1,6 +1,6 @@
 /**
  * `zkcluster --check`: runs the steps of a start that only read, and reports what they find. It
- * writes no file, takes no lock and opens no port, so it is safe beside a running server.
+ * writes no file, takes no lock and listens on no port, so it is safe beside a running server.
  */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
@@ -8,6 +8,7 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import type { Config } from '../../config/config.ts'
 import { Findings } from '../../config/problems.ts'
+import { RECORD_FILES } from '../../storage/disk-records.ts'
 import { dataDirs } from '../../storage/file-names.ts'
 import { IP_STACK } from '../net/member-lookup.ts'
 import { memberKerberos, memberSecurity } from '../process/member-security.ts'
@@ -62,7 +63,7 @@ function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Fin
     try {
       const existing = nearestExisting(folder)
       accessSync(existing, constants.W_OK | constants.X_OK)
-      if (existing === folder) checkReadable(folder)
+      if (existing === folder) checkFiles(folder, findings)
       else if (!storage.createDataDir) {
         findings.problem(`${folder} does not exist, and datadir.autocreate is false.`)
       }
@@ -77,13 +78,26 @@ function nearestExisting(path: string): string {
   return exists ? path : nearestExisting(dirname(path))
 }
 
-function checkReadable(folder: string): void {
-  for (const name of readdirSync(folder)) {
+/** Files of another user are left behind when a server has once been started as root. */
+function checkFiles(folder: string, findings: Findings): void {
+  const names = readdirSync(folder)
+  const logs = names.filter(name => /^log\.[0-9a-f]+$/.test(name))
+  const newestLog = logs.sort((a, b) => a.length - b.length || (a < b ? -1 : 1)).at(-1)
+  for (const name of names) {
+    // A server changes these files in place, and replaces all others.
+    const isWritten = name === newestLog || name === RECORD_FILES.committed
+    const path = join(folder, name)
     try {
-      accessSync(join(folder, name), constants.R_OK)
+      accessSync(path, constants.R_OK | (isWritten ? constants.W_OK : 0))
     } catch (error) {
+      const { code } = error as NodeJS.ErrnoException
       // The running server may have purged the file meanwhile.
-      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+      if (code === 'ENOENT') continue
+      if (code !== 'EACCES') throw error
+      findings.problem(
+        `The user ${userName()} may not ${isWritten ? 'write' : 'read'} ${path}. Run \`chown -R ${userName()}: ${folder}\` as root, and check the file's permissions.`,
+      )
+      return
     }
   }
 }

@@ -1,16 +1,29 @@
-/** The ports that a member would open, and whether they are open on this machine already. */
-import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
+/** The ports that a member would open, and what would keep it from opening them. */
+import { createSocket } from 'node:dgram'
+import { isIPv6 } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
-import { ANY_HOST, type HostPort, isLoopback, memberOf } from '../../../lib/wire/config-string.ts'
+import {
+  ANY_HOST,
+  type HostPort,
+  isAnyHost,
+  isLoopback,
+  memberOf,
+} from '../../../lib/wire/config-string.ts'
+import { javaAddress } from '../../auth/ip.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { Findings } from '../../config/problems.ts'
 import { linkHost, listenAddresses } from '../links/link-listener.ts'
+import { listeningSockets } from '../process/socket-table.ts'
+import { portHolders } from './port-holders.ts'
 
 interface Port extends HostPort {
   readonly purpose: string
+  /** The start fails without this port. For other ports, a member only logs a warning. */
+  readonly isNeeded: boolean
 }
 
 const ADMIN = 'AdminServer'
+const ELECTIONS = 'elections'
 
 /** Returns one line for each port. */
 export async function describePorts(
@@ -18,25 +31,43 @@ export async function describePorts(
   findings: Findings,
   log: Log,
 ): Promise<string[]> {
-  const open = openPorts()
+  const sockets = listeningSockets()
+  const holderOf = await portHolders(config)
+  const report = (isFatal: boolean, text: string): void =>
+    isFatal ? findings.problem(text) : findings.warn(text)
   const lines: string[] = []
-  const forClients: Port[] = []
-  for (const { host, port, purpose } of portsOf(config)) {
+  const earlier: Port[] = []
+  for (const { host, port, purpose, isNeeded } of portsOf(config)) {
     const address = await linkHost(host, log).catch((error: unknown) => {
       findings.problem(`The host name ${host} cannot be resolved: ${(error as Error).message}`)
       return host
     })
-    const bound = { host: address ?? ANY_HOST, port, purpose }
-    const other = forClients.find(each => overlap(each, bound))
-    if (other) findings.problem(`Port ${port} is set twice: ${other.purpose} and ${purpose}.`)
-    if (purpose.startsWith('clients')) forClients.push(bound)
+    const bound = { host: address ?? ANY_HOST, port, purpose, isNeeded }
+    const other = earlier.find(each => each.purpose !== purpose && overlap(each, bound))
+    if (other !== undefined) {
+      const isFatal = other.purpose.startsWith('clients') || (other.isNeeded && isNeeded)
+      report(isFatal, `Port ${port} is set twice: ${other.purpose} and ${purpose}.`)
+    }
+    earlier.push(bound)
+    if (await isForeign(bound.host)) {
+      const advice = purpose === ELECTIONS ? ', or set quorumListenOnAllIPs=true' : ''
+      const text = `Port ${port} (${purpose}) cannot be opened, because ${bound.host} is not an address of this machine. Correct the address${advice}.`
+      report(isNeeded, text)
+    }
+    const open = sockets?.filter(socket => overlap(socket, bound))
+    for (const socket of open ?? []) {
+      const holder = holderOf(socket)
+      if (holder === undefined) continue
+      const text = `Port ${port} (${purpose}) is in use by ${holder.name}. Stop it before the start, or choose another port.`
+      report(isNeeded && !holder.isApache, text)
+    }
     const where =
       address === ANY_HOST ? 'all IPv4 addresses' : (address ?? 'all IPv4 and IPv6 addresses')
-    const state = open === undefined ? '' : open.has(port) ? 'open now' : 'closed now'
+    const state = open === undefined ? '' : open.length > 0 ? 'open now' : 'closed now'
     lines.push(
       `${String(port).padEnd(5)}  ${purpose.padEnd(26)}  ${where.padEnd(27)}  ${state}`.trimEnd(),
     )
-    if (purpose === ADMIN && open?.has(port) !== true && !isLoopback(address ?? ANY_HOST)) {
+    if (purpose === ADMIN && state !== 'open now' && !isLoopback(bound.host)) {
       findings.warn(
         `The AdminServer would open port ${port} to the network. It shows paths, sessions and ` +
           'settings without a login. Restrict it with a firewall or admin.serverAddress, or set ' +
@@ -48,43 +79,57 @@ export async function describePorts(
 }
 
 function overlap(a: HostPort, b: HostPort): boolean {
-  const shareAddress = a.host === b.host || a.host === ANY_HOST || b.host === ANY_HOST
+  const shareAddress =
+    javaAddress(a.host) === javaAddress(b.host) || isAnyHost(a.host) || isAnyHost(b.host)
   return a.port === b.port && a.port !== 0 && shareAddress
+}
+
+/** Asks the kernel with a UDP socket, which gets in no server's way. */
+function isForeign(address: string): Promise<boolean> {
+  const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
+  return new Promise<boolean>(resolve => {
+    socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRNOTAVAIL'))
+    socket.bind(0, address, () => resolve(false))
+  }).finally(() => socket.close())
 }
 
 function portsOf({ client, admin, metrics, quorum }: Config): readonly Port[] {
   const dashboard = admin.dashboard?.port
+  const isNeeded = true
   return [
-    client.plain && { ...client.plain, purpose: 'clients' },
-    client.secure && { ...client.secure, purpose: 'clients with TLS' },
+    client.plain && { ...client.plain, purpose: 'clients', isNeeded },
+    client.secure && { ...client.secure, purpose: 'clients with TLS', isNeeded },
     ...(quorum === undefined ? [] : portsForMembers(quorum)),
-    admin.enabled ? { ...admin.address, purpose: ADMIN } : undefined,
+    admin.enabled
+      ? { ...admin.address, purpose: ADMIN, isNeeded: quorum === undefined }
+      : undefined,
     dashboard === undefined
       ? undefined
-      : { ...admin.address, port: dashboard, purpose: 'dashboard' },
-    ...metrics.ports.map(({ port }) => ({ ...metrics.address, port, purpose: 'metrics' })),
+      : { ...admin.address, port: dashboard, purpose: 'dashboard', isNeeded: false },
+    ...metrics.ports.map(({ port }) => ({
+      ...metrics.address,
+      port,
+      purpose: 'metrics',
+      isNeeded,
+    })),
   ].filter(port => port !== undefined)
 }
 
 function portsForMembers(quorum: QuorumConfig): readonly Port[] {
   const { membership, serverId, observerMasterPort, listenOnAllIps } = quorum
-  return (memberOf(membership, serverId)?.addresses ?? []).flatMap(own =>
+  const addresses = memberOf(membership, serverId)?.addresses ?? []
+  return addresses.flatMap(own =>
     Object.entries({
       'members, while leading': own.quorumPort,
       'observers, while following': observerMasterPort,
-      elections: own.electionPort,
+      [ELECTIONS]: own.electionPort,
     })
       .filter(([, port]) => port > 0)
-      .flatMap(([purpose, port]) =>
-        listenAddresses([{ host: own.host, port }], listenOnAllIps).map(at => ({ ...at, purpose })),
-      ),
+      .flatMap(([purpose, port]) => {
+        // A member with several addresses starts if it can open one of them.
+        const isNeeded = purpose === ELECTIONS && addresses.length === 1
+        const places = listenAddresses([{ host: own.host, port }], listenOnAllIps)
+        return places.map(at => ({ ...at, purpose, isNeeded }))
+      }),
   )
-}
-
-/** The TCP ports in the state LISTEN (0A). Undefined on systems other than Linux. */
-function openPorts(): ReadonlySet<number> | undefined {
-  const table = readSystemFile('/proc/self/net/tcp') + readSystemFile('/proc/self/net/tcp6')
-  if (table === '') return undefined
-  const rows = table.matchAll(/^ *\d+: \w+:(\w+) \S+ 0A /gm)
-  return new Set(Array.from(rows, ([, port = '']) => Number.parseInt(port, 16)))
 }

@@ -1,4 +1,4 @@
-/** Finds the settings that a running Apache ZooKeeper has only on its command line. */
+/** Finds a running Apache ZooKeeper, and the settings that it has only on its command line. */
 import { existsSync, readdirSync, realpathSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
@@ -12,9 +12,17 @@ import { PROPERTY_PREFIX } from '../../config/unread-keys.ts'
 
 const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer|ZooKeeperServer)Main$/
 
+interface Apache {
+  readonly pid: number
+  /** It was started with the zoo.cfg that is being checked. */
+  readonly hasSameConfig: boolean
+  /** Its system properties. */
+  readonly flags: ReadonlyMap<string, string>
+}
+
 /** Warns about the -D flags that a member would lack. Secrets are neither shown nor compared. */
 export function compareWithApache(config: Config, findings: Findings): void {
-  const flags = config.configPath === undefined ? undefined : flagsOfApache(config.configPath)
+  const flags = runningApaches(config).find(({ hasSameConfig }) => hasSameConfig)?.flags
   if (flags === undefined) return
   const { given, properties } = gather(new Map(), flags, new Findings())
   const unused = new Findings()
@@ -33,22 +41,25 @@ export function compareWithApache(config: Config, findings: Findings): void {
   }
 }
 
-/** The system properties of the server that was started with this zoo.cfg, if one is visible. */
-function flagsOfApache(zooCfg: string): ReadonlyMap<string, string> | undefined {
+/** The Apache servers that are visible on this machine. */
+export function runningApaches({ configPath }: Config): readonly Apache[] {
   const pids = existsSync('/proc') ? readdirSync('/proc').filter(name => /^\d+$/.test(name)) : []
-  for (const pid of pids) {
+  return pids.flatMap(pid => {
     const words = readSystemFile(`/proc/${pid}/cmdline`).split('\0')
     const main = words.findIndex(word => MAIN_CLASS.test(word))
-    if (main === -1) continue
+    if (main === -1) return []
     const named = words[main + 1] ?? ''
     const path = isAbsolute(named) ? named : `/proc/${pid}/cwd/${named}`
-    if (!existsSync(path) || realpathSync.native(path) !== realpathSync.native(zooCfg)) continue
-    return new Map(
+    const hasSameConfig =
+      configPath !== undefined &&
+      existsSync(path) &&
+      realpathSync.native(path) === realpathSync.native(configPath)
+    const flags = new Map(
       words.slice(0, main).flatMap(word => {
         const [, name, value = ''] = /^-D([^=]+)(?:=(.*))?$/s.exec(word) ?? []
         return name === undefined ? [] : [[name, value] as const]
       }),
     )
-  }
-  return undefined
+    return [{ pid: Number(pid), hasSameConfig, flags }]
+  })
 }

@@ -37,10 +37,8 @@ export class DirectoryLocks {
   async take(paths: readonly string[]): Promise<TakenDirectory | undefined> {
     if (platform !== 'linux') return undefined
     for (const path of paths) {
-      const found = statSync(path, { bigint: true, throwIfNoEntry: false })
-      if (found === undefined) continue
-      const name = `\0zkcluster-${found.dev}-${found.ino}`
-      if (this.#names.has(name)) continue
+      const name = lockNameOf(path)
+      if (name === undefined || this.#names.has(name)) continue
       const apache = javaWriterIn(path)
       if (apache !== undefined) return { path, pid: apache }
       if (!(await take(name))) return { path, pid: (await ownerOf(name))?.pid }
@@ -50,6 +48,18 @@ export class DirectoryLocks {
     }
     return undefined
   }
+}
+
+/** The id of the zkcluster process that has locked this directory. Takes no lock. */
+export async function lockHolderOf(path: string): Promise<number | undefined> {
+  const name = platform === 'linux' ? lockNameOf(path) : undefined
+  return name === undefined ? undefined : (await ownerOf(name))?.pid
+}
+
+/** Undefined if the directory does not exist. */
+function lockNameOf(path: string): string | undefined {
+  const found = statSync(path, { bigint: true, throwIfNoEntry: false })
+  return found && `\0zkcluster-${found.dev}-${found.ino}`
 }
 
 /** Returns the owner, if there is one. On a file system without sockets, this locks nothing. */

@@ -1,4 +1,4 @@
-/** The buffers that Linux holds for each TCP connection. Node.js cannot read or limit them. */
+/** Reads what only Linux knows about TCP sockets: their buffers, and which ones listen. */
 import { endianness } from 'node:os'
 import { type ReadFile, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import { javaAddress } from '../../auth/ip.ts'
@@ -7,12 +7,35 @@ import type { SocketQueues } from '../../pipeline/memory/system-memory.ts'
 /** The peer's address and port, and the bytes to send and to read (proc_net(5)). */
 const BUSY = /^ *\d+: \S+ (\w+):(\w+) \w+ (?!0{8}:0{8})(\w+):(\w+) /gm
 
-/** By the `address:port` of the peer. */
+/** The own address and port, the user and the inode of a socket in the state LISTEN (0A). */
+const LISTENING = /^ *\d+: (\w+):(\w+) \S+ 0A \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm
+const TABLES: readonly string[] = ['/proc/self/net/tcp', '/proc/self/net/tcp6']
+
+export interface ListeningSocket {
+  readonly host: string
+  readonly port: number
+  readonly uid: number
+  readonly inode: string
+}
+
+/** Undefined on systems other than Linux. */
+export function listeningSockets(): readonly ListeningSocket[] | undefined {
+  const table = TABLES.map(file => readSystemFile(file)).join('')
+  if (table === '') return undefined
+  return Array.from(table.matchAll(LISTENING), ([, address = '', port = '', uid, inode = '']) => ({
+    host: addressText(address),
+    port: Number.parseInt(port, 16),
+    uid: Number(uid),
+    inode,
+  }))
+}
+
+/** The buffers of each connection, by the `address:port` of the peer. */
 export function socketBytesByPeer(
   read: ReadFile = readSystemFile,
 ): ReadonlyMap<string, SocketQueues> {
   const byPeer = new Map<string, SocketQueues>()
-  for (const file of ['/proc/self/net/tcp', '/proc/self/net/tcp6']) {
+  for (const file of TABLES) {
     for (const [, address = '', ...numbers] of read(file).matchAll(BUSY)) {
       const [port, toSend = 0, toRead = 0] = numbers.map(text => Number.parseInt(text, 16))
       const peer = `${addressText(address)}:${port}`
