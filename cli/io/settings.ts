@@ -72,6 +72,11 @@ export async function settingsOf(
   }
 }
 
+/** For four-letter words, which need no login, so that the JAAS file may be unreadable. */
+export function tlsOfVariables(env: Environment): Promise<TlsOptions | false> {
+  return tlsOf(propertiesOf(undefined, env))
+}
+
 function authOf(text: string | undefined): NonNullable<ConnectOptions['auth']> {
   if (text === undefined || text === '') return []
   const colon = text.indexOf(':')

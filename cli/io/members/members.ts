@@ -137,7 +137,7 @@ export async function namedMembers({
   server,
   options,
 }: Settings): Promise<readonly MemberStatus[]> {
-  const { members } = judge(await askAll(namedIn(server), tlsOf(options), [ADMIN_PORT]))
+  const { members } = judge(await askAll(namedIn(server), tlsOf(options), undefined))
   return await Promise.all(
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
@@ -266,10 +266,11 @@ export function portFor(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
 }
 
+/** Without `adminPorts`, only the client ports are asked. */
 async function askAll(
   members: readonly MemberAddress[],
   tls: TlsOptions | undefined,
-  adminPorts: readonly number[],
+  adminPorts: readonly number[] | undefined,
 ): Promise<readonly MemberAnswer[]> {
   return await Promise.all(
     members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
@@ -283,7 +284,7 @@ async function askAll(
         }
       const name = printHostPort(place)
       const { text, reason } = await askSrvr(place, tls)
-      const reports = await reportsOf(place, portFor(adminPorts, i), text, tls)
+      const reports = adminPorts && (await reportsOf(place, portFor(adminPorts, i), text, tls))
       const answer = { id, server: name, isVoter, srvr: text, ...reports }
       return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),

@@ -3,13 +3,12 @@
 import { isAnyHost } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import { memberArguments } from '../../../node/io/process/health-check.ts'
-import { environmentOf, readMemberConfig } from '../../../node/io/process/member-config.ts'
+import { environmentOf } from '../../../node/io/process/member-config.ts'
+import { ownPorts } from '../../../node/io/process/own-ports.ts'
 import { CommandError } from '../../errors.ts'
-import { settingsOf } from '../settings.ts'
+import { tlsOfVariables } from '../settings.ts'
 import type { Terminal } from '../terminal.ts'
 import { askSrvr } from './members.ts'
-
-const NONE = { words: [], flags: new Set<string>(), values: new Map<string, string>() }
 
 /** Rejects with CommandError. Returns the exit code. */
 export async function serverStatus(
@@ -27,18 +26,16 @@ export async function serverStatus(
 /** Without a file, uses the configuration of the container's first process. */
 async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<string> {
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
-  const config = readMemberConfig(args, environmentOf(process.env))
-  if (config.configPath !== undefined) terminal.printError(`Using config: ${config.configPath}`)
-  const { plain, secure } = config.client
+  const { configPath, plain, secure } = ownPorts(args, environmentOf(process.env))
+  if (configPath !== undefined) terminal.printError(`Using config: ${configPath}`)
   const listener = plain ?? secure
   if (listener === undefined) throw new CommandError('Client port not found in the server configs')
   const { port } = listener
   const host = isAnyHost(listener.host) ? 'localhost' : listener.host
   const isSecure = plain === undefined
   terminal.print(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.`)
-  const { tls } = (await settingsOf(NONE, process.env)).options
-  const options = typeof tls === 'object' ? tls : {}
-  const { text } = await askSrvr({ host, port }, isSecure ? options : undefined)
+  const tls = isSecure ? (await tlsOfVariables(process.env)) || {} : undefined
+  const { text } = await askSrvr({ host, port }, tls)
   const mode = srvrMode(text)
   if (mode !== undefined) return `Mode: ${mode}`
   throw new CommandError(

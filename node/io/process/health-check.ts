@@ -9,8 +9,7 @@ import { basename } from 'node:path'
 import { askPlainWord } from '../../../lib/base/io/ask.ts'
 import { type HostPort, isAnyHost, printHostPort } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
-import type { Config } from '../../config/config.ts'
-import { readMemberConfig } from './member-config.ts'
+import { type OwnPorts, ownPorts } from './own-ports.ts'
 import { programNamed } from './run-program.ts'
 
 const TIMEOUT_MS = 3000
@@ -25,24 +24,22 @@ export async function healthProblem(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
 ): Promise<string | undefined> {
-  let config: Config
+  let ports: OwnPorts
   try {
-    config = readMemberConfig(args, environment)
+    ports = ownPorts(args, environment)
   } catch (error) {
     // The member cannot have started with this configuration either.
     return (error as Error).message
   }
-  const { admin, client } = config
-  const status = admin.enabled
-    ? ((await ask(getHttp, admin.address)) ?? (await ask(getHttps, admin.address)))
-    : 'there is none'
+  const { admin, plain } = ports
+  const status = admin && ((await ask(getHttp, admin)) ?? (await ask(getHttps, admin)))
   if (status === 200) return undefined
-  if (client.plain !== undefined) {
-    const serves = await servesAt(client.plain)
-    return serves ? undefined : `no member serves at ${printHostPort(near(client.plain))}`
+  if (plain !== undefined) {
+    return (await servesAt(plain)) ? undefined : `no member serves at ${printHostPort(near(plain))}`
   }
+  if (admin === undefined) return ports.denied
   if (typeof status === 'string') return undefined
-  const place = printHostPort(near(admin.address))
+  const place = printHostPort(near(admin))
   return status === undefined
     ? `no AdminServer answers at ${place}`
     : `the AdminServer at ${place} says ${status}`

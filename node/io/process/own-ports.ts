@@ -1,0 +1,69 @@
+/** Where the member on this machine listens, for commands that only ask it about its state. */
+import { resolve } from 'node:path'
+import {
+  ANY_HOST,
+  addLine,
+  completeMembership,
+  emptyDraft,
+  type HostPort,
+  printHostPort,
+} from '../../../lib/wire/config-string.ts'
+import { parseProperties } from '../../config/properties.ts'
+import { readText } from '../disk/text-file.ts'
+import { readMemberConfig } from './member-config.ts'
+
+export interface OwnPorts {
+  readonly configPath: string | undefined
+  readonly plain: HostPort | undefined
+  readonly secure: HostPort | undefined
+  /** Undefined if the AdminServer is disabled, or if its port is not known. */
+  readonly admin?: HostPort | undefined
+  /** Why this user could not load the whole configuration. */
+  readonly denied?: string
+}
+
+/**
+ * A monitoring user can often read zoo.cfg, but neither `myid` nor the JAAS file. The client ports
+ * then come from zoo.cfg alone. Throws like `readMemberConfig` if that file leaves them open.
+ */
+export function ownPorts(
+  args: readonly string[],
+  environment: ReadonlyMap<string, string>,
+): OwnPorts {
+  try {
+    const { configPath, client, admin } = readMemberConfig(args, environment)
+    const { plain, secure } = client
+    return { configPath, plain, secure, admin: admin.enabled ? admin.address : undefined }
+  } catch (error) {
+    const { code, message, path } = error as NodeJS.ErrnoException
+    const configPath = resolve(args[0] ?? '')
+    if (code !== 'EACCES' || args.length !== 1 || path === configPath) throw error
+    const { entries } = parseProperties(readText(configPath))
+    const plain = addressOf(entries, 'clientPort')
+    const secure = plain ? undefined : addressOf(entries, 'secureClientPort')
+    if (plain === undefined && secure === undefined) throw error
+    return { configPath, plain, secure, denied: message }
+  }
+}
+
+/** The address in the keys, or else the one that all server lines have in common. */
+function addressOf(
+  entries: ReadonlyMap<string, string>,
+  key: 'clientPort' | 'secureClientPort',
+): HostPort | undefined {
+  const port = Number(entries.get(key))
+  const host = entries
+    .get(`${key}Address`)
+    ?.trim()
+    .replace(/^\[(.*)\]$/, '$1')
+  if (port > 0) return { host: host ?? ANY_HOST, port }
+  const dynamic = entries.get('dynamicConfigFile')?.trim()
+  const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
+  const draft = emptyDraft()
+  for (const [name, line] of lines) if (name.startsWith('server.')) addLine(draft, name, line, true)
+  const addresses = completeMembership(draft).members.map(member =>
+    key === 'clientPort' ? member.clientAddress : member.secureClientAddress,
+  )
+  const distinct = new Set(addresses.map(address => address && printHostPort(address)))
+  return distinct.size === 1 ? addresses[0] : undefined
+}
