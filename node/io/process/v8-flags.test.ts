@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { v8Flags } from './v8-flags.ts'
 
@@ -8,7 +10,14 @@ test('V8 optimizes early only if its compiler has a spare core', () => {
   assert.deepEqual([0.2, 1, 2, Number.POSITIVE_INFINITY].map(calls), [30_000, 30_000, 500, 500])
 })
 
-test('this version of Node.js knows every flag', () => {
-  const { status, stderr } = spawnSync(process.execPath, [...v8Flags(1), '--eval', '0'])
+test('this version of Node.js knows every flag, also those that change while a member runs', () => {
+  const later = ['garbage.ts', 'full-collections.ts'].flatMap(file => {
+    const source = readFileSync(join(import.meta.dirname, file), 'utf8')
+    const calls = source.matchAll(/setFlagsFromString\(['`](--[\w-]+)(=?)/g)
+    return Array.from(calls, ([, flag, hasValue]) => (hasValue ? `${flag}=2` : `${flag}`))
+  })
+  assert.ok(later.includes('--heap-growing-percent=2'), 'the search has found the flags')
+  const flags = [...v8Flags(1), ...later]
+  const { status, stderr } = spawnSync(process.execPath, [...flags, '--eval', '0'])
   assert.deepEqual([status, String(stderr)], [0, ''])
 })
