@@ -69,6 +69,22 @@ jobs:
             build/test-logs
             /tmp/zkcluster-*/server.log
 
+  applications:
+    uses: ./.github/workflows/applications.yml
+
+  # The npm scripts always use the Node.js of package.json, so this job calls the runner itself.
+  oldest-node:
+    name: TLS and the process on the oldest supported Node.js
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+      - uses: actions/setup-node@48b55a011bda9f5d6aeb4c2d9c7362e8dae4041e # v6.4.0
+        with:
+          node-version: 24.9.0
+      - run: npm ci
+      - run: node tools/run-tests.ts io node/io/tls/ node/io/process/
+
   scenarios:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
