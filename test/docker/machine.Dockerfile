@@ -29,3 +29,7 @@ RUN online='-qq -o Dir::Etc::SourceList=/srv/online/sources.list -o Dir::Etc::So
 # Ordinary servers have Perl. Without it, purging Apache would fail to delete its user.
 RUN online='-qq -o Dir::Etc::SourceList=/srv/online/sources.list -o Dir::Etc::SourceParts=/srv/online/sources.list.d' \
  && apt-get $online update && apt-get $online install --no-install-recommends perl && apt-get update -qq
+
+# Debian's checker for packages, for lintian.test.ts.
+FROM node:26-bookworm-slim AS lintian
+RUN apt-get update -qq && apt-get install -qq -y --no-install-recommends lintian

@@ -42,14 +42,21 @@ export class Machines {
     const machines = new Machines(new Project(t).save('compose.yaml', file))
     await machines.#project.compose('up', '--detach', ...hosts)
     for (const host of hosts) {
-      await eventually(`${host} has booted`, async () =>
-        /running|degraded/.test(
-          await machines.on(host, 'systemctl is-system-running --wait || true'),
-        ),
-      )
+      await machines.#awaitBoot(host)
       await machines.on(host, `ln -s '${ROOT}'/build/packages/* .`)
     }
     return machines
+  }
+
+  async reboot(host: string): Promise<void> {
+    await this.#project.compose('restart', '--timeout=60', host)
+    await this.#awaitBoot(host)
+  }
+
+  #awaitBoot(host: string): Promise<void> {
+    return eventually(`${host} has booted`, async () =>
+      /running|degraded/.test(await this.on(host, 'systemctl is-system-running --wait || true')),
+    )
   }
 
   /** Runs commands until one fails. The error then has their output and the end of the journal. */

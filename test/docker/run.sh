@@ -15,7 +15,7 @@ if [ "$step" != test ]; then
     docker build --target "$target" --tag "zkcluster-$target:test" .
   done
   docker compose --project-name zkcluster-test build
-  for target in bare apache; do
+  for target in bare apache lintian; do
     docker build --target "$target" --tag "zkcluster-machine-$target:test" - < test/docker/machine.Dockerfile
   done
   node tools/release/server-packages.ts --fast --arch "$(docker version --format '{{.Server.Arch}}')"

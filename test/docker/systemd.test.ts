@@ -20,6 +20,12 @@ const [INSTALL = ''] = commandBlocks(SYSTEMD, '1. Install the package')
 const OWN_ID = '$(hostname | tr -d zk)'
 const MAIN_PID = 'systemctl show --value --property=MainPID zkcluster'
 
+/** Stands for a Kafka on the same machine, whose unit is written as in many guides. */
+const ADD_KAFKA = `printf '%s\\n' [Unit] Requires=zookeeper.service After=zookeeper.service [Service] \\
+  'ExecStart=/bin/sleep infinity' [Install] WantedBy=multi-user.target > /etc/systemd/system/kafka.service
+  systemctl enable --now kafka`
+const KAFKA_PID = 'systemctl is-active kafka; systemctl show --value --property=MainPID kafka'
+
 function versionsIn(status: string): readonly string[] {
   return status.match(/(?<= {2})(zkcluster|Apache) \d\S+$/gm) ?? []
 }
@@ -71,6 +77,13 @@ void test('a fresh installation is set up, upgraded and removed', async t => {
     for (const [i, pid] of (await machines.onAll(MAIN_PID)).entries())
       assert.notEqual(pid, before[i])
   })
+  await t.test('a restart that fails during an upgrade is reported, and apt works on', async () => {
+    const said = await zk1(`dpkg --verify zkcluster; echo tickTime=x >> /etc/zkcluster/zoo.cfg
+      ${INSTALL.trim().replace('apt install', 'apt install --reinstall')} 2>&1`)
+    assert.match(said, /its restart failed/)
+    assert.equal(await zk1('dpkg --audit; sed -i /^tickTime=x/d /etc/zkcluster/zoo.cfg'), '')
+    await zk1('systemctl start zkcluster')
+  })
   await t.test('a purge stops the services, and keeps the data', async () => {
     await zk1(commandBlocks(SYSTEMD, 'Uninstall')[0])
     await zk1('test ! -e /usr/lib/zkcluster; test -s /etc/zkcluster/zoo.cfg; ! pgrep -u zkcluster')
@@ -85,9 +98,15 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
   await machines.onAll(`cd /etc/zookeeper/conf
     echo ${OWN_ID} > myid
     sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' zoo.cfg
-    printf '%s\\n' ${lines.join(' ')} >> zoo.cfg
+    printf '%s\\n' ${lines.join(' ')} reconfigEnabled=true >> zoo.cfg
+    if [ $(hostname) = zk2 ]; then
+      install -d -o zookeeper /var/lib/zookeeper-log; echo dataLogDir=/var/lib/zookeeper-log >> zoo.cfg
+    fi
+    chown -R zookeeper .
     echo 'JAVA_OPTS="-Djute.maxbuffer=4194304 -XX:TieredStopAtLevel=1"' >> /etc/default/zookeeper
-    systemctl enable zookeeper; systemctl start zookeeper`)
+    systemctl enable zookeeper; systemctl start zookeeper
+    ${ADD_KAFKA}`)
+  const kafkas = await machines.onAll(KAFKA_PID)
   await machines.onAll(`${INSTALL}${commandBlocks(SWAP, '1. Prepare')[0]}`)
   const status = await machines.on('zk1', 'zk status --wait 120')
   assert.deepEqual(versionsIn(status), [APACHE, APACHE, APACHE])
@@ -107,12 +126,26 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     assert.deepEqual(versionsIn(await machines.inTurn(swap, ['zk2', 'zk3'])), [OURS, OURS, OURS])
     assert.deepEqual(versionsIn(await machines.inTurn(rollBack)), [APACHE, APACHE, APACHE])
     await machines.inTurn(swap)
+    assert.deepEqual(await machines.onAll(KAFKA_PID), kafkas)
 
+    await machines.reboot('zk3')
+    const rebooted = await machines.inTurn('systemctl restart kafka; zk status --wait 60', ['zk3'])
+    assert.deepEqual(versionsIn(rebooted), [OURS, OURS, OURS])
+    const kafkasAfterReboot = await machines.onAll(KAFKA_PID)
+
+    // With reconfig, zoo.cfg names a file in the old folder. Apache writes that folder's real path.
+    await machines.onAll('grep ^dynamicConfigFile=/etc/zookeeper/ /etc/zookeeper/conf/zoo.cfg')
+    await machines.on('zk3', `sed -i 's|/conf/|/conf_example/|' /etc/zookeeper/conf/zoo.cfg`)
     const [move, purge] = commandBlocks(SWAP, 'Remove Apache')
     await machines.inTurn(move)
     await machines.onAll(`${purge}! id zookeeper`)
     // An empty member would get the znodes from the others, but not Apache's first log.
-    await machines.onAll('test -s /var/lib/zkcluster/version-2/log.100000001')
+    for (const host of HOSTS) {
+      const folder = host === 'zk2' ? 'zookeeper-log' : 'zkcluster'
+      await machines.on(host, `test -s /var/lib/${folder}/version-2/log.100000001`)
+    }
+    await machines.onAll('systemctl is-active zkcluster')
+    assert.deepEqual(await machines.onAll(KAFKA_PID), kafkasAfterReboot)
     const restarted = await machines.inTurn('systemctl restart zkcluster; zk status --wait 60')
     assert.deepEqual(versionsIn(restarted), [OURS, OURS, OURS])
     const properties = await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties')
@@ -134,7 +167,9 @@ void test('an installation made by the guide of 0.3 is upgraded to the package',
     ${install}${configure.replace('id=1', `id=${OWN_ID}`)}
     echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > /etc/zookeeper/environment
     echo '${unit}' > /etc/systemd/system/zookeeper.service
-    ${start}${INSTALL}`)
+    chmod 600 /etc/zookeeper/environment
+    ${start}${INSTALL}${ADD_KAFKA}`)
+  const kafkas = await machines.onAll(KAFKA_PID)
   const before = await machines.on('zk1', '/usr/bin/zk status --wait 120')
   assert.deepEqual(
     versionsIn(before),
@@ -145,6 +180,51 @@ void test('an installation made by the guide of 0.3 is upgraded to the package',
     assert.deepEqual(versionsIn(await machines.inTurn(upgrade)), [OURS, OURS, OURS])
   })
   assert.match(await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties'), /4194304/)
+  assert.deepEqual(await machines.onAll(KAFKA_PID), kafkas)
+  await assert.rejects(
+    machines.on('zk1', 'sudo -u nobody cat /etc/default/zkcluster'),
+    /Permission denied/,
+  )
+  await machines.on('zk1', 'sudo -u nobody zkcluster --version')
+})
+
+void test('the tarball is installed as a service, whose data disk appears late', async t => {
+  const machines = await Machines.boot(t, 'bare', ['zk1'])
+  const zk1 = (commands: string | undefined): Promise<string> => machines.on('zk1', commands)
+  const [install, forOldSystemd] = commandBlocks(SYSTEMD, 'On RHEL and Amazon Linux')
+  // The folder /srv/disk stands for the disk. With noauto, only this test mounts it.
+  await zk1(`${install}cp $home/conf/zoo_sample.cfg /etc/zkcluster/zoo.cfg
+    install -d -o zkcluster /srv/disk
+    echo '/srv/disk /var/lib/zkcluster none bind,nofail,noauto' >> /etc/fstab
+    mount /var/lib/zkcluster
+    ${commandBlocks(SYSTEMD, '3. Start the service')[0]}zk create /kept value`)
+
+  await t.test('the server waits for the disk, and then serves its data', async () => {
+    await zk1(`systemctl stop zkcluster; umount /var/lib/zkcluster
+      systemctl start --no-block zkcluster`)
+    await eventually('the journal says why', async () =>
+      /zkcluster is not mounted/.test(await zk1('journalctl -u zkcluster -p warning')),
+    )
+    await assert.rejects(zk1('sudo -u zkcluster zkcluster --check'), /Error: .* is not mounted/)
+    assert.equal(await zk1('ls -A /var/lib/zkcluster'), '')
+    await zk1('mount /var/lib/zkcluster; systemctl start zkcluster')
+    assert.equal(await zk1('zk get /kept'), 'value')
+  })
+  await t.test('zkServer.sh waits too, and can stop the server afterwards', async () => {
+    const script = 'sudo -u zkcluster ZOO_LOG_DIR=/tmp/logs /opt/*/bin/zkServer.sh'
+    const said = await zk1(`systemctl stop zkcluster; umount /var/lib/zkcluster
+      ${script} --config /etc/zkcluster start &
+      timeout 60 sh -c 'until grep -qs "not mounted" /tmp/logs/*; do sleep 0.2; done'
+      mount /var/lib/zkcluster; wait $!
+      zk get /kept; ${script} --config /etc/zkcluster stop`)
+    assert.match(said, /STARTED\nvalue\n.*STOPPED/)
+  })
+  await t.test('the steps can be repeated for an upgrade, also with an old systemd', async () => {
+    await zk1(`echo ZK_LOG_LEVEL=warn >> /etc/default/zkcluster
+      ${install}${forOldSystemd}systemctl start zkcluster; zk status --wait 60
+      grep ^ZK_LOG_LEVEL /etc/default/zkcluster`)
+    assert.equal(await zk1('systemctl show --value --property=Type zkcluster'), 'simple')
+  })
 })
 
 void test("the tarball works in place of Apache's", async t => {
@@ -173,6 +253,25 @@ void test("the tarball works in place of Apache's", async t => {
     assert.equal(await snapshots(), 3)
   })
 
+  await t.test('zkCli.sh logs in, and a monitoring user needs only zoo.cfg', async () => {
+    const module = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
+    await run(`cp -a conf secured; cd secured
+      echo 'Server { ${module} user_bob="secret"; };
+        Client { ${module} username="bob" password="secret"; };' > jaas.conf
+      echo authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider >> zoo.cfg
+      echo 'JVMFLAGS="-Djava.security.auth.login.config=$ZOOCFGDIR/jaas.conf"' > zookeeper-env.sh
+      chmod 600 jaas.conf; chmod 700 ../data; ../bin/zkServer.sh --config $PWD start`)
+    assert.match(await run('bin/zkCli.sh --config secured whoami'), /sasl: bob/)
+    assert.match(await run('ZOOCFGDIR=secured bin/zkCli.sh whoami'), /sasl: bob/)
+    const monitor = (script: string) => run(`sudo -u nobody bin/${script} 2>&1`)
+    assert.match(await monitor('zkServer.sh --config secured status'), /Mode: standalone/)
+    assert.match(await monitor('zk health secured/zoo.cfg'), /The member serves/)
+    await run('chmod 600 secured/zookeeper-env.sh')
+    assert.match(await monitor('zkServer.sh --config secured status'), /Skipping.*Mode: stand/s)
+    await assert.rejects(monitor('zkServer.sh --config secured start'), /is not readable/)
+    await run('bin/zkServer.sh --config secured stop')
+    await assert.rejects(monitor('zkServer.sh --config secured status'), /probably not running/)
+  })
   await t.test('a forking unit runs it with the flags of java.env', async () => {
     await run(`echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > conf/java.env
       printf '%s\\n' [Service] Type=forking "ExecStart=$PWD/bin/zkServer.sh start $PWD/conf/zoo.cfg" \\

@@ -1,6 +1,5 @@
 /** `npm run release`: everything that a version ships (docs/internals/releasing.md). */
 
-import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -8,6 +7,7 @@ import type { ReleaseTarget } from './images.ts'
 import { IMAGE_OPTIONS, IMAGE_USAGE, Images, STAND_INS, TARGETS } from './images.ts'
 import { checkGitTag, inputsTag, isReleased } from './immutable.ts'
 import { CHARTS, installYaml, packageChart, runbookOf, writeMonitoring } from './manifests.ts'
+import { sha256Of } from './node-runtime.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import { type Artifact, sbomOf } from './sbom.ts'
 import { archesToPackage, buildServerPackages, serverArtifact } from './server-packages.ts'
@@ -112,10 +112,6 @@ function artifactsOf(images: Images, targets: readonly ReleaseTarget[]): readonl
     })),
     { type: 'library', name: 'zkcluster', folders: packed },
   ]
-}
-
-function sha256Of(path: string): string {
-  return createHash('sha256').update(readFileSync(path)).digest('hex')
 }
 
 function pushCharts(images: Images, isPlainHttp: boolean): void {

@@ -4,7 +4,6 @@
  */
 import {
   cpSync,
-  existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -17,7 +16,9 @@ import {
 import { dirname, join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { stageScript } from '../stage-script.ts'
+import { MAINTAINER, writeDebianDocs } from './debian-docs.ts'
 import { addLibatomic } from './libatomic.ts'
+import { nodeFor, nodeVersion } from './node-runtime.ts'
 import { Failure, isInstalled, ROOT, run, runMain, say } from './programs.ts'
 import type { Artifact } from './sbom.ts'
 import { packageVersion } from './version.ts'
@@ -26,6 +27,9 @@ const FILES = join(import.meta.dirname, 'server')
 const STAGED = join(ROOT, 'build', 'images')
 const WORK = join(ROOT, 'build', 'server')
 const VERSION = packageVersion()
+/** With a tilde, dpkg sorts a release candidate before its release. */
+const DEBIAN_VERSION = VERSION.replace('-', '~')
+const UNITS: readonly string[] = ['zkcluster.service', 'zk-archiver.service']
 /** npm's names for Debian's architectures. */
 const CPUS: ReadonlyMap<string, string> = new Map([
   ['amd64', 'x64'],
@@ -70,12 +74,6 @@ function packagedFolder(arch: string): string {
   return join(WORK, arch, 'deb', 'usr', 'lib', 'zkcluster')
 }
 
-/** The packages contain the Node.js that the tests run on. */
-function nodeVersion(): string {
-  const text = readFileSync(join(ROOT, 'package.json'), 'utf8')
-  return (JSON.parse(text) as { devDependencies: { node: string } }).devDependencies.node
-}
-
 /** Describes the built packages for the SBOM. */
 export function serverArtifact(arch: string): Artifact {
   const name = `zkcluster-linux-${arch}`
@@ -93,7 +91,8 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   addCommands(home)
   addNativeFiles(home, work, CPUS.get(arch) ?? arch)
   addLibatomic(arch, join(home, 'lib', 'libatomic'), join(work, 'libatomic'))
-  copyText('conf/zoo_sample.cfg', join(home, 'conf', 'zoo_sample.cfg'))
+  for (const file of ['conf/zoo_sample.cfg', 'systemd/default']) copyText(file, join(home, file))
+  for (const unit of UNITS) copyText(`systemd/${unit}`, join(home, 'systemd', unit))
   resetModes(home)
   const file = join(out, `${name}-linux-${arch}`)
   run(['tar', '--owner=0', '--group=0', '-cf', `${file}.tar`, '-C', work, name])
@@ -113,27 +112,38 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   ])
 }
 
+/** All of Apache's scripts take --config, and run the files of settings in that folder. */
+const APACHE_SETTINGS = `if [ "$1" = --config ]; then
+  ZOOCFGDIR=$2
+  shift 2
+fi
+ZK_IS_CLIENT=1 find_config
+`
+
 /** The image's commands are links to JavaScript files, which would look for Node.js on the PATH. */
 function addCommands(home: string): void {
   const bin = join(home, 'bin')
   for (const path of readdirSync(bin).map(name => join(bin, name))) {
+    const settings = path.endsWith('.sh') ? APACHE_SETTINGS : ''
     const script = `#!/usr/bin/env bash
 ZK_HOME=$(dirname "$(dirname "$(readlink -f "$0")")")
 . "$ZK_HOME/bin/zkEnv.sh"
-exec "$ZK_NODE" "$ZK_HOME/${join('bin', readlinkSync(path))}" "$@"
+${settings}exec "$ZK_NODE" "$ZK_HOME/${join('bin', readlinkSync(path))}" "$@"
 `
     rmSync(path)
     writeFileSync(path, script, { mode: 0o755 })
   }
   copyText('bin/zkEnv.sh', join(bin, 'zkEnv.sh'))
-  for (const name of ['zkServer.sh', 'zkCleanup.sh']) {
+  for (const name of ['zkServer.sh', 'zkCleanup.sh', 'zkcluster']) {
     stageScript(join(FILES, 'bin', name), join(bin, name))
   }
+  // The help text names the command after the file that was started.
+  symlinkSync('main.js', join(home, 'dist/node/zkcluster.js'))
 }
 
 /** Adds Node.js, and koffi for Kerberos, because servers have no npm to install it with. */
 function addNativeFiles(home: string, work: string, cpu: string): void {
-  const node = nodeFor(cpu)
+  const node = nodeFor(cpu, WORK)
   cpSync(join(node, 'bin', 'node'), join(home, 'lib', 'node'))
   cpSync(join(node, 'LICENSE'), join(home, 'lib', 'node.LICENSE'))
   const koffi = join(work, 'koffi')
@@ -145,42 +155,33 @@ function addNativeFiles(home: string, work: string, cpu: string): void {
   }
 }
 
-/** Returns the folder of the npm package with this Node.js, and downloads it if necessary. */
-function nodeFor(cpu: string): string {
-  const name = `node-linux-${cpu}`
-  const folder = join(WORK, `${name}-${nodeVersion()}`)
-  if (existsSync(folder)) return folder
-  run(['npm', 'pack', `${name}@${nodeVersion()}`, '--pack-destination', WORK])
-  run(['tar', '-xzf', `${folder}.tgz`, '-C', WORK, 'package/bin/node', 'package/LICENSE'])
-  renameSync(join(WORK, 'package'), folder)
-  return folder
-}
-
 function addDebianFiles(root: string, arch: string): void {
   const conffiles = {
-    '/etc/default/zkcluster': 'debian/default',
+    '/etc/default/zkcluster': 'systemd/default',
     '/etc/zkcluster/zoo_sample.cfg': 'conf/zoo_sample.cfg',
   }
   for (const [to, from] of Object.entries(conffiles)) copyText(from, join(root, to))
-  for (const unit of ['zkcluster.service', 'zk-archiver.service']) {
-    copyText(`debian/${unit}`, join(root, 'usr/lib/systemd/system', unit))
-  }
+  for (const unit of UNITS) copyText(`systemd/${unit}`, join(root, 'usr/lib/systemd/system', unit))
+  copyText('debian/lintian-overrides', join(root, 'usr/share/lintian/overrides/zkcluster'))
   for (const script of ['postinst', 'prerm', 'postrm']) {
     stageScript(join(FILES, 'debian', script), join(root, 'DEBIAN', script))
   }
-  stageScript(join(FILES, 'debian', 'zkcluster.sh'), join(root, 'usr/bin/zkcluster'))
-  symlinkSync('../lib/zkcluster/bin/zk', join(root, 'usr/bin/zk'))
-  // The help text names the command after the file that was started.
-  symlinkSync('main.js', join(packagedFolder(arch), 'dist/node/zkcluster.js'))
-  cpSync(join(ROOT, 'LICENSE'), join(root, 'usr/share/doc/zkcluster/copyright'))
+  mkdirSync(join(root, 'usr/bin'))
+  for (const name of ['zk', 'zkcluster']) {
+    symlinkSync(`../lib/zkcluster/bin/${name}`, join(root, 'usr/bin', name))
+  }
+  writeDebianDocs(join(root, 'usr/share/doc/zkcluster'), packagedFolder(arch), DEBIAN_VERSION)
   writeFileSync(join(root, 'DEBIAN', 'conffiles'), `${Object.keys(conffiles).join('\n')}\n`)
-  // With a tilde, dpkg sorts a release candidate before its release.
+  writeChecksums(root)
+  // Older versions of systemd can lose the message of systemd-notify, and then kill a healthy
+  // member at the timeout (https://github.com/systemd/systemd/issues/2739).
   const control = `Package: zkcluster
-Version: ${VERSION.replace('-', '~')}
+Version: ${DEBIAN_VERSION}
 Architecture: ${arch}
-Maintainer: The zkcluster authors
+Maintainer: ${MAINTAINER}
 Installed-Size: ${Number.parseInt(run(['du', '-sk', root]), 10)}
 Depends: libc6 (>= 2.28), libstdc++6, passwd
+Breaks: systemd (<< 246)
 Suggests: libgssapi-krb5-2
 Section: net
 Priority: optional
@@ -189,6 +190,12 @@ Description: coordination server compatible with Apache ZooKeeper
  contains the server, the zk command and their systemd units.
 `
   writeFileSync(join(root, 'DEBIAN', 'control'), control)
+}
+
+/** For `dpkg --verify`. */
+function writeChecksums(root: string): void {
+  const script = 'cd "$1" && find usr -type f -print0 | sort -z | xargs -0 md5sum > DEBIAN/md5sums'
+  run(['sh', '-c', script, 'sh', root])
 }
 
 function copyText(from: string, to: string): void {

@@ -12,7 +12,12 @@ fail() {
 # Runs a file of shell variables, if it exists, and exports them. The exit codes are the server's.
 load_settings() {
   [ -e "$1" ] || return 0
-  [ -r "$1" ] || fail "$1 is not readable for the user $(id -un)." 3
+  if [ ! -r "$1" ]; then
+    [ -n "$ZK_IS_CLIENT" ] || fail "$1 is not readable for the user $(id -un)." 3
+    # The file may be hidden because of the server's passwords, which a client doesn't need.
+    echo "Skipping $1, which is not readable for the user $(id -un)." >&2
+    return 0
+  fi
   if LC_ALL=C grep -qaP '\r|\x00|^\xEF\xBB\xBF' "$1"; then
     fail "$1 must be saved as UTF-8 with Unix line endings, and without a byte order mark." 2
   fi

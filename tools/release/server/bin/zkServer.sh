@@ -9,7 +9,10 @@ if [ "$1" = --config ]; then
   ZOOCFGDIR=$2
   shift 2
 fi
-find_config "$2"
+case "$1" in
+  status | version) ZK_IS_CLIENT=1 find_config "$2" ;;
+  *) find_config "$2" ;;
+esac
 : "${ZOO_LOG_DIR:=$ZK_HOME/logs}"
 
 find_pid_file() {
@@ -29,6 +32,10 @@ is_running() {
     grep -qsaE 'dist/node/main\.js|org\.apache\.zookeeper\.server\.' "/proc/$pid/cmdline"
 }
 
+write_pid_file() {
+  mkdir -p "$(dirname "$ZOOPIDFILE")" && printf %s "$1" > "$ZOOPIDFILE"
+}
+
 start() {
   printf 'Starting zookeeper ... '
   if is_running; then
@@ -36,16 +43,23 @@ start() {
     exit 1
   fi
   local output="$ZOO_LOG_DIR/zookeeper-$(id -un)-server-$HOSTNAME.out" answer
-  mkdir -p "$ZOO_LOG_DIR" "$(dirname "$ZOOPIDFILE")" && : > "$ZOOPIDFILE" || fail 'FAILED TO START'
+  mkdir -p "$ZOO_LOG_DIR" || fail 'FAILED TO START'
   # The pipe closes when the member has opened its ports, or has ended.
   answer=$(
     ZK_STARTED_FD=3 nohup "$ZK_NODE" "$ZK_MAIN" "$ZOOCFG" 3>&1 >> "$output" 2>&1 < /dev/null &
-    printf %s $! > "$ZOOPIDFILE"
+    printf %s $!
+    write_pid_file $! 2> /dev/null
   )
-  if [ "$answer" != started ]; then
+  if [[ $answer != *started* ]]; then
     rm -f "$ZOOPIDFILE"
     echo 'FAILED TO START'
     fail "$(tail -v -n 5 "$output")"
+  fi
+  # Again, because the member may have waited for the disk on which this file belongs.
+  pid=${answer/started/}
+  if [ "$(cat "$ZOOPIDFILE" 2> /dev/null)" != "$pid" ] && ! write_pid_file "$pid"; then
+    kill "$pid"
+    fail 'FAILED TO WRITE PID'
   fi
   echo STARTED
 }
