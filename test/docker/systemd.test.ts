@@ -100,7 +100,8 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     sed -i 's|^dataDir=.*|dataDir=/var/lib/zookeeper|' zoo.cfg
     printf '%s\\n' ${lines.join(' ')} reconfigEnabled=true >> zoo.cfg
     if [ $(hostname) = zk2 ]; then
-      install -d -o zookeeper /var/lib/zookeeper-log; echo dataLogDir=/var/lib/zookeeper-log >> zoo.cfg
+      install -d -o zookeeper /var/lib/zookeeper-log
+      echo dataLogDir=/var/lib/zookeeper-log >> zoo.cfg
     fi
     chown -R zookeeper .
     echo 'JAVA_OPTS="-Djute.maxbuffer=4194304 -XX:TieredStopAtLevel=1"' >> /etc/default/zookeeper

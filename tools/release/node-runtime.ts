@@ -51,7 +51,7 @@ export function nodeFor(cpu: string, cache: string): string {
   return folder
 }
 
-/** Downloads the official archives, verifies them with SHASUMS256.txt, and hashes their programs. */
+/** Hashes the programs in the official archives, after verifying those with SHASUMS256.txt. */
 export function officialChecksums(version: string, site: string = 'https://nodejs.org/dist'): Pins {
   const work = mkdtempSync(join(tmpdir(), 'node-runtime-'))
   const download = (name: string): string => {
