@@ -42,7 +42,34 @@ export interface Notification {
   readonly ensembleId: bigint
   /** What the sender's disk holds. Apache's members and version 0.1.0 do not tell. */
   readonly disk?: DiskReport | undefined
+  /** Sent only together with `disk`, and only since version 0.5.0. */
+  readonly stance?: Stance | undefined
 }
+
+/** How the sender gets on with the leader that it names, which may be the sender itself. */
+export interface Stance {
+  /** The leader has a quorum, and has synchronised the sender. */
+  readonly isServed: boolean
+  /** The leader has been silent or stuck for a while. */
+  readonly doubts: boolean
+  /** The sender wants a notification in return. */
+  readonly asks: boolean
+  /**
+   * The voters that get no vote from the sender, because they have just failed to lead. Bit 0
+   * stands for the voter with the lowest id, and there are 16 bits.
+   */
+  readonly passesOver: number
+}
+
+/** The stance of a member that has no leader and nothing to ask. */
+export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
+
+/**
+ * The stance follows the disk report. The optional fields of a report have at least four bytes, so
+ * earlier versions ignore it.
+ */
+const STANCE_BYTES = 3
+const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const
 
 const OLDEST_BYTES = 28
 const UNVERSIONED_BYTES = 40
@@ -81,7 +108,25 @@ export function readNotification(
   if (reader.remaining < 8) return { ...base, version, config }
   const ensembleId = reader.long()
   const disk = readDiskReport(reader)
-  return { ...base, version, config, ensembleId, ...(disk === undefined ? {} : { disk }) }
+  const identified = { ...base, version, config, ensembleId }
+  if (disk === undefined) return identified
+  if (reader.remaining !== STANCE_BYTES) return { ...identified, disk }
+  return { ...identified, disk, stance: stanceOf(bytes.subarray(end - STANCE_BYTES, end)) }
+}
+
+function stanceOf([bits = 0, high = 0, low = 0]: Uint8Array): Stance {
+  return {
+    isServed: (bits & StanceBit.isServed) !== 0,
+    doubts: (bits & StanceBit.doubts) !== 0,
+    asks: (bits & StanceBit.asks) !== 0,
+    passesOver: (high << 8) | low,
+  }
+}
+
+function writeStance(writer: Writer, { asks, doubts, isServed, passesOver }: Stance): void {
+  const served = isServed ? StanceBit.isServed : 0
+  writer.byte(served | (doubts ? StanceBit.doubts : 0) | (asks ? StanceBit.asks : 0))
+  writer.byte((passesOver >> 8) & 0xff).byte(passesOver & 0xff)
 }
 
 function isSenderState(state: number): state is SenderState {
@@ -100,9 +145,10 @@ export function encodeNotification(notification: Notification): Uint8Array {
     .int(notification.version)
   if (notification.version >= NOTIFICATION_VERSION) {
     writer.buffer(config)
-    const { disk, ensembleId } = notification
+    const { disk, ensembleId, stance } = notification
     if (ensembleId !== 0n || disk !== undefined) writer.long(ensembleId)
     if (disk !== undefined) writeDiskReport(writer, disk)
+    if (disk !== undefined && stance !== undefined) writeStance(writer, stance)
   }
   return writer.copy()
 }

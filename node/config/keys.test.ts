@@ -120,6 +120,7 @@ const OWN: ReadonlySet<string> = new Set([
   'session.holdNotifications',
   'session.lockGuarantee',
   'leader.sparesFollowers',
+  'leader.timeoutMs',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',
   'ssl.quorum.allowWeakCertificates',

@@ -42,7 +42,11 @@ function zabWith(...lines: readonly string[]): ZabOptions {
 }
 
 const CONSENSUS: Record<string, Partial<ZabOptions>> = {
-  'tickTime=701': { tickTimeMs: 701 },
+  'tickTime=701': { tickTimeMs: 701, leaderTimeoutMs: 1402 },
+  'tickTime=100': { tickTimeMs: 100, leaderTimeoutMs: 1000 },
+  'leader.timeoutMs=1500': { leaderTimeoutMs: 1500 },
+  'leader.timeoutMs=4': { leaderTimeoutMs: 1000 },
+  'leader.timeoutMs=0': { leaderTimeoutMs: 0 },
   'initLimit=17': { initLimitTicks: 17, connectLimitTicks: 17 },
   'syncLimit=7': { syncLimitTicks: 7 },
   'connectToLearnerMasterLimit=3': { connectLimitTicks: 3 },

@@ -124,6 +124,7 @@ export function zabOptions(
     initLimitTicks: quorum.initLimitTicks,
     syncLimitTicks: quorum.syncLimitTicks,
     connectLimitTicks: quorum.connectLimitTicks,
+    leaderTimeoutMs: leaderTimeoutMs(config.tickTimeMs, quorum.leader.timeoutMs),
     epochWaitMs: epochWaitMs < 0 ? undefined : epochWaitMs,
     minNotificationMs: quorum.election.minNotificationIntervalMs,
     maxNotificationMs: quorum.election.maxNotificationIntervalMs,
@@ -146,6 +147,13 @@ export function zabOptions(
     hasOracle: quorum.oraclePath !== undefined,
     freshId: freshId(random),
   }
+}
+
+/** A healthy process can pause for several hundred milliseconds, however short a tick is. */
+const LEADER_TIMEOUT_LEAST_MS = 1000
+
+function leaderTimeoutMs(tickTimeMs: number, configuredMs: number = 2 * tickTimeMs): number {
+  return configuredMs === 0 ? 0 : Math.max(configuredMs, LEADER_TIMEOUT_LEAST_MS)
 }
 
 /** 62 bits, never 0, and not 0 without the lowest. */

@@ -22,6 +22,8 @@ export class Contacts {
   readonly #unreachable = new Set<PeerId>()
   /** Members that ran zkcluster when their election connection last ended. */
   readonly #leftAsOurs = new Set<PeerId>()
+  /** Members that run Apache or a version before 0.5.0, as far as is known. */
+  readonly #withoutStance = new Set<PeerId>()
 
   /** Members whose election connection has ended, or could not be opened. */
   get unreachable(): ReadonlySet<PeerId> {
@@ -36,10 +38,12 @@ export class Contacts {
     return this.#unreachable.has(id) && this.#leftAsOurs.has(id)
   }
 
-  hear(from: PeerId, { disk, state }: Notification): void {
+  hear(from: PeerId, { disk, stance, state }: Notification): void {
     this.#unreachable.delete(from)
     this.#leftAsOurs.delete(from)
     if (!this.#contacts.has(from) && this.#contacts.size >= CONTACTS_MAX) return
+    if (stance === undefined) this.#withoutStance.add(from)
+    else this.#withoutStance.delete(from)
     const hasLeader = state !== SenderState.looking
     this.#contacts.set(from, { isApache: disk === undefined, hasLeader, heardAtTurn: this.#turns })
   }
@@ -64,6 +68,11 @@ export class Contacts {
   /** For a member that looks for a leader: no member that has one answers. */
   get isCutOff(): boolean {
     return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
+  }
+
+  /** Whether the member ignores a voter that asks what it thinks of its leader. */
+  givesNoStance(id: PeerId): boolean {
+    return this.#withoutStance.has(id)
   }
 
   isApache(id: PeerId): boolean {

@@ -6,10 +6,12 @@ import { type Membership, printMembership } from '../../lib/wire/config-string.t
 import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
 import { counterOf, makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import {
+  NO_STANCE,
   NO_VOTE,
   NOTIFICATION_VERSION,
   type Notification,
   type SenderState,
+  type Stance,
 } from '../../lib/wire/notification.ts'
 import {
   Feature,
@@ -26,6 +28,7 @@ import { withRoles } from './disks/recovery.ts'
 import { type Question, Survey } from './disks/survey.ts'
 import { type Disks, judgeDisks, judgeRecovery, type Verdict } from './disks/verdict.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
+import { FailedLeaders } from './failed-leaders.ts'
 import { History } from './history.ts'
 import type { AlarmName, DurableState, Entry, LinkId, TreeFacts } from './inputs.ts'
 import { MasterChoice } from './master-choice.ts'
@@ -54,6 +57,7 @@ export class Core {
   readonly contacts: Contacts = new Contacts()
   readonly voting: Voting = new Voting()
   readonly quorumWait: QuorumWait
+  readonly failedLeaders: FailedLeaders
   readonly masters: MasterChoice
   readonly #readTree: () => TreeFacts
   #departure: Departure | undefined = undefined
@@ -83,6 +87,7 @@ export class Core {
     this.otherVoters = new OtherVoters(this.members)
     const { connectRetryMs, epochWaitMs, initLimitTicks, me, tickTimeMs } = options
     this.quorumWait = new QuorumWait(tickTimeMs, initLimitTicks, epochWaitMs)
+    this.failedLeaders = new FailedLeaders(options, this.members)
     this.masters = new MasterChoice(me, connectRetryMs.length)
     this.#readTree = readTree ?? (() => factsOf(this.history))
     this.#configText = printMembership(this.#announced(committed))
@@ -169,6 +174,19 @@ export class Core {
   /** Ends the role after this input. The first reason given stands. */
   leave(reason: string, next?: PeerId, reload: boolean = false): void {
     this.#departure ??= { reason, next, reload }
+  }
+
+  /** Ends the role because its leader has failed. The next election lets others go first. */
+  leaveFailed(leader: PeerId, reason: string): void {
+    if (!this.isLeaving) this.failedLeaders.add(leader)
+    this.leave(reason)
+  }
+
+  /** A leader with a quorum serves this member, so earlier failures say nothing any more. */
+  onServed(epoch: number): void {
+    this.quorumWait.reset()
+    this.failedLeaders.reset()
+    this.voting.establish(epoch)
   }
 
   takeDeparture(): Departure | undefined {
@@ -289,12 +307,13 @@ export class Core {
     return { leader, zxid: disk.statedLast, round, peerEpoch: BigInt(disk.statedEpoch) }
   }
 
-  notify(to: readonly PeerId[], vote: Vote, state: SenderState): void {
-    const notification = this.notification(vote, state)
+  notify(to: readonly PeerId[], vote: Vote, state: SenderState, stance: Stance = NO_STANCE): void {
+    if (to.length === 0) return
+    const notification = this.notification(vote, state, stance)
     this.emit({ do: 'notify', to, notification, heard: this.survey.reports })
   }
 
-  notification(vote: Vote, state: SenderState): Notification {
+  notification(vote: Vote, state: SenderState, stance: Stance = NO_STANCE): Notification {
     // Sends only the proven configuration. Members learn a newer one from members that have proof
     // of it.
     if (this.#configOf !== this.members.proven) {
@@ -302,9 +321,9 @@ export class Core {
       this.#configText = printMembership(this.#announced(this.#configOf))
     }
     const { ensembleId } = this.disk
-    const disk = this.isReporting ? this.report() : undefined
+    const extension = this.isReporting ? { disk: this.report(), stance } : { disk: undefined }
     const config = this.#configText
-    return { state, ...vote, version: NOTIFICATION_VERSION, config, ensembleId, disk }
+    return { state, ...vote, version: NOTIFICATION_VERSION, config, ensembleId, ...extension }
   }
 
   /**

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/str
 import { test } from 'node:test'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
-import { NO_VOTE } from '../../lib/wire/notification.ts'
+import { NO_STANCE, NO_VOTE } from '../../lib/wire/notification.ts'
 import { Feature } from '../../lib/wire/records/quorum.ts'
 import { Election } from './election.ts'
 import { AlarmName } from './inputs.ts'
@@ -16,6 +16,7 @@ import { emptyState } from './testing/state.ts'
 
 const LOST = { zxid: zxid(-1n) }
 const REPORTING = { features: Feature.ancestry }
+const SERVED = { ...NO_STANCE, isServed: true }
 const RECOVERY = { epoch: 20, timeMs: 9, replaced: [], voters: [], observers: [] }
 
 /** Member 1, in round 1. */
@@ -29,7 +30,7 @@ function looking(core = coreOf()) {
     hear: (from: number, vote: Notification) =>
       driver.during(() => {
         core.hearReport(from, vote.disk)
-        election.onReport(from, vote.state)
+        election.onReport(from, vote)
         if (election.decided === undefined) election.onNotification(from, vote)
       }),
     alarm: (name: AlarmName, times = 1) => {
@@ -343,12 +344,86 @@ test('a refused leader is tried again in a new epoch, or once it has a quorum', 
 
 test('a member reports a duplicate id while a quorum follows another process with its id', () => {
   const { alarm, core, hear } = looking()
-  for (const id of [2, 3]) hear(id, voteFor(1, 'following', { round: 7n }))
+  for (const id of [2, 3]) hear(id, voteFor(1, 'following', { round: 7n, stance: SERVED }))
   alarm('notify', 3)
+  equal(
+    core.survey.question?.text,
+    undefined,
+    'they may not have noticed a restart of this member yet',
+  )
+  alarm('notify', 2)
   equal(core.survey.question?.kind, 'id is in use')
   hear(2, voteFor(2, 'looking', { round: 0n }))
   alarm('notify')
   equal(core.survey.question, undefined)
+})
+
+test('voters that are still trying to reach this member prove no duplicate id', () => {
+  const { alarm, core, hear } = looking()
+  const stance = { ...SERVED, isServed: false }
+  for (const id of [2, 3]) hear(id, voteFor(1, 'following', { round: 7n, stance }))
+  alarm('notify', 30)
+  equal(core.survey.question, undefined)
+})
+
+function afterFailureOf(id: number, options = {}) {
+  const core = coreOf(options)
+  core.failedLeaders.add(id)
+  return looking(core)
+}
+
+test('a member that has failed to lead gets no vote while the others are a quorum', () => {
+  const { election, hear } = afterFailureOf(3)
+  hear(3, voteFor(3))
+  hear(2, voteFor(2))
+  equal(election.decided?.leader, 2n)
+})
+
+test('it gets the vote if the others are too few, find no leader, or the rule is off', () => {
+  const alone = afterFailureOf(3)
+  alone.hear(3, voteFor(3))
+  alone.alarm('notify', 2)
+  equal(alone.vote().leader, 3n)
+
+  const { alarm, hear, vote } = afterFailureOf(3)
+  hear(2, voteFor(2, 'looking', { leader: NO_VOTE }))
+  alarm('notify', 4)
+  hear(3, voteFor(3))
+  equal(vote().leader, 1n)
+  alarm('notify')
+  hear(3, voteFor(3, 'looking', { round: 2n }))
+  equal(vote().leader, 3n)
+
+  const off = afterFailureOf(3, { leaderTimeoutMs: 0 })
+  off.hear(3, voteFor(3))
+  equal(off.vote().leader, 3n)
+})
+
+test('a member drops a candidate that has no quorum without the voters that pass it over', () => {
+  const { alarm, hear, vote } = looking(coreOf({}, membership(5, 0)))
+  hear(5, voteFor(5))
+  for (const id of [2, 3])
+    hear(id, voteFor(3, 'looking', { stance: { ...NO_STANCE, passesOver: 16 } }))
+  equal(vote().leader, 5n, 'member 4 may still vote')
+  alarm('notify', 2)
+  equal(vote().leader, 3n)
+})
+
+test('a member that stands back votes for no history that is shorter than its own', () => {
+  const { hear, vote } = afterFailureOf(1)
+  hear(2, voteFor(2, 'looking', { zxid: makeZxid(1, 1) }))
+  equal(vote().leader, NO_VOTE)
+  hear(3, voteFor(3))
+  equal(vote().leader, 3n)
+})
+
+test('a leader that has failed this member is joined again only if it serves a quorum', () => {
+  const { election, hear } = afterFailureOf(3)
+  hear(3, voteFor(3, 'leading', { stance: SERVED }))
+  hear(2, voteFor(3, 'following', { stance: { ...SERVED, doubts: true } }))
+  equal(election.decided?.leader, undefined)
+  hear(2, voteFor(3, 'following', { stance: SERVED }))
+  equal(election.decided?.leader, 3n)
 })
 
 test('a member suggests a recovery only if too few voters of its ensemble are there', () => {

@@ -4,7 +4,14 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
+import {
+  NO_STANCE,
+  NO_VOTE,
+  type Notification,
+  SenderState,
+  type Stance,
+} from '../../lib/wire/notification.ts'
+import { Candidates } from './candidates.ts'
 import type { Core } from './core.ts'
 import { DiskRules } from './disks/disk-rules.ts'
 import { isSameEnsemble, NO_ID } from './disks/ensemble-id.ts'
@@ -19,6 +26,7 @@ interface Ballot extends Vote {
   readonly state: SenderState
   readonly version: number
   readonly ensembleId: bigint
+  readonly stance?: Stance | undefined
 }
 
 /** Order of votes, without the weight: newer epoch, then newer zxid, then larger id. */
@@ -46,6 +54,8 @@ const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 /** Reports of different moments may contradict each other. After this many alarms all are new. */
 const QUESTION_TURN = 3
+/** Until this many alarms have passed, a voter that wasn't heard may only be far away. */
+const HEARD_TURN = 2
 
 export class Election {
   readonly #core: Core
@@ -60,8 +70,9 @@ export class Election {
   #proposal: Vote
   #intervalMs: number
   #isWaiting = false
-  /** How long this member still waits for another leader, because it has just failed to lead. */
-  #yieldMs: number
+  /** The sum of the `notify` intervals that have passed. */
+  #elapsedMs = 0
+  readonly #candidates: Candidates
   #decided: Decision | undefined = undefined
   readonly #oracle: Oracle
 
@@ -69,11 +80,10 @@ export class Election {
     this.#core = core
     this.#unreachable = unreachable
     this.#disks = new DiskRules(core)
+    this.#candidates = new Candidates(core)
     this.#proposal = core.ownVote()
     this.#intervalMs = core.options.minNotificationMs
     this.#oracle = new Oracle(core)
-    const { initLimitTicks, tickTimeMs } = core.options
-    this.#yieldMs = core.quorumWait.takeFailure() ? (initLimitTicks + 1) * tickTimeMs : 0
   }
 
   /** The outcome, once there is one. */
@@ -88,50 +98,72 @@ export class Election {
     this.#established.clear()
     this.#intervalMs = this.#core.options.minNotificationMs
     this.#disks.onNewRound()
-    this.#propose(this.#disks.ownVote(), 'own vote')
+    this.#reviewCandidates()
+    this.#propose(this.#ownVote(), 'own vote')
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     if (this.#core.disk.isBlank) this.#helpTheBest()
     else this.#evaluate()
   }
 
   onAlarm(name: AlarmName): void {
-    if (name === AlarmName.finalize && this.#isWaiting) this.#finalize()
+    if (name === AlarmName.finalize && this.#isWaiting) this.#elect()
     if (name !== AlarmName.notify) return
-    if (this.#core.voting.isResigned && this.#intervalMs > this.#core.options.minNotificationMs) {
-      // No other leader was found in two intervals: this member is better than none.
-      this.#core.voting.standAgain()
+    this.#elapsedMs += this.#intervalMs
+    if (this.#readmit()) {
       this.start()
       return
     }
     this.#notifyAll()
     this.#core.contacts.onVoteRepeated()
     if (++this.#turns >= QUESTION_TURN) this.#explain()
+    if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     // Every voter that can be reached has been heard by now.
-    if (this.#hasQuorum) this.#evaluate()
+    this.#evaluate()
     if (this.#decided !== undefined) return
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
   }
 
-  /**
-   * No better vote has come. But a voter that votes and never follows could elect two members in
-   * turn, for ever. So a member that has just led without a quorum joins the other leader, or waits
-   * until that leader steps down and both can vote.
-   */
-  #finalize(): void {
-    const isLeading = ({ state }: Ballot): boolean => state === SenderState.leading
-    if (this.#yieldMs <= 0 || ![...this.#established.values()].some(isLeading)) {
-      this.#elect()
-    } else if (!this.#joinInNeed()) {
-      const afterMs = this.#core.options.finalizeWaitMs
-      this.#yieldMs -= afterMs
-      this.#core.emit({ do: 'setAlarm', name: AlarmName.finalize, afterMs })
+  /** Returns whether members stand again, because no leader was found without them. */
+  #readmit(): boolean {
+    const { options, voting } = this.#core
+    if (voting.isResigned && this.#intervalMs > options.minNotificationMs) {
+      voting.standAgain()
+      return true
     }
+    return !this.#isWaiting && this.#candidates.readmitAfter(this.#elapsedMs)
+  }
+
+  /** Returns whether other members are passed over than before. */
+  #reviewCandidates(): boolean {
+    return this.#candidates.review(id => {
+      if (id === this.#core.me) return true
+      return !this.#unreachable.has(id) && (this.#turns < HEARD_TURN || this.#heard.has(id))
+    })
+  }
+
+  /** A member that stands back still votes only for histories that are as good as its own. */
+  #ownVote(): Vote {
+    const vote = this.#disks.ownVote()
+    return this.#candidates.isPassedOver(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
+  }
+
+  /** The candidates have changed. Votes for the best of them, or for `start` if none is better. */
+  #voteAgain(start: Vote, reason: string): void {
+    if (this.#core.disk.isBlank) return
+    const votes = [...this.#received.values()].filter(each => each.state === SenderState.looking)
+    const best = [this.#ownVote(), ...votes].reduce((a, b) => (this.#isBetter(b, a) ? b : a), start)
+    if (best !== this.#proposal) this.#propose(best, reason)
+  }
+
+  #isLooking(id: PeerId): boolean {
+    if (id === this.#core.me) return true
+    return this.#heard.get(id) === SenderState.looking && !this.#unreachable.has(id)
   }
 
   /**
-   * Joins a leader that lacks a single follower for its quorum. Perhaps the link between the two
+   * Joins a leader that has a quorum together with the voters that are looking. Perhaps a link
    * broke, or the leader was slow to open its port. Without this member the leader would give up
    * and be elected again. Its claim alone is not enough, since an address in the configuration may
    * be wrong: this member must have elected it in the same round, or both must be known to belong
@@ -147,7 +179,8 @@ export class Election {
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
       if (!isLeader || !(isElected || isSameEnsemble(ballot.ensembleId, ensembleId))) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
-      if (!this.#disks.isFit(ballot) || !this.#isFollowed(ballot, this.#core.me)) continue
+      if (!this.#disks.isFit(ballot) || this.#candidates.isPassedOver(id)) continue
+      if (!this.#isFollowed(ballot, each => this.#isLooking(each))) continue
       voting.join(ballot.round)
       this.#decide(ballot, false)
       return true
@@ -174,26 +207,25 @@ export class Election {
 
   /** A member became unreachable: perhaps there is no vote left to wait for. */
   onPeerDown(): void {
-    if (this.#isWaiting) this.#evaluate()
+    const isChanged = this.#reviewCandidates()
+    if (isChanged) this.#voteAgain(this.#ownVote(), 'other candidates')
+    if (isChanged || this.#isWaiting) this.#evaluate()
   }
 
   /**
    * A member has told what its disk holds. Votes for a member that turns out to be unfit are taken
    * back: safety rests on the promises of discovery, not on votes.
    */
-  onReport(from: PeerId, state: SenderState): void {
+  onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
     const changed = this.#disks.onReport(from, state)
     this.#heard.set(from, state)
+    this.#candidates.hear(from, stance?.passesOver ?? 0)
+    if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     if (disk.isBlank) return
     if (changed !== 'nothing') {
-      const votes = [...this.#received.values()].filter(each => each.state === SenderState.looking)
-      const start = changed === 'ownVote' ? this.#disks.ownVote() : this.#proposal
-      const best = [this.#disks.ownVote(), ...votes].reduce(
-        (a, b) => (this.#isBetter(b, a) ? b : a),
-        start,
-      )
-      if (best !== this.#proposal) this.#propose(best, 'what the disks hold')
+      const start = changed === 'ownVote' ? this.#ownVote() : this.#proposal
+      this.#voteAgain(start, 'what the disks hold')
     }
     // The vote of a voter follows its report, and may be a better one.
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
@@ -202,6 +234,7 @@ export class Election {
   /** A notification of a voter. `Peer` handles those of other members. */
   onNotification(from: PeerId, notification: Notification): void {
     const { members } = this.#core
+    if (notification.stance?.asks === true) this.#sendVote([from])
     if (!members.isVoter(from) || notification.state === SenderState.observing) return
     if (!members.isVoter(Number(notification.leader))) {
       // Without a candidate it still says that it follows no leader any more.
@@ -211,10 +244,10 @@ export class Election {
     }
     if (this.#disks.isWithdrawn(notification)) return
     if (this.#disks.regainVoteBy(from, notification)) {
-      this.#propose(this.#disks.ownVote(), 'a recovery accepts the loss')
+      this.#propose(this.#ownVote(), 'a recovery accepts the loss')
     }
     if (this.#disks.loseVoteBy(notification)) {
-      this.#propose(this.#disks.ownVote(), 'empty, others are not')
+      this.#propose(this.#ownVote(), 'empty, others are not')
       this.#evaluate()
     }
     if (notification.state === SenderState.looking) this.#onLooking(from, notification)
@@ -224,11 +257,13 @@ export class Election {
   /**
    * Whether the sender is in a later round and has no candidate, but would repeat a vote of its own
    * round. The others must join that round to get its vote. It is an observer that an open reconfig
-   * makes a voter, or a voter whose history is in conflict.
+   * makes a voter, a voter whose history is in conflict, or a voter that lets the others go first.
    */
-  #isAheadWithoutVote(from: PeerId, { leader, round, state }: Notification): boolean {
+  #isAheadWithoutVote(from: PeerId, { leader, round, stance, state, zxid }: Notification): boolean {
     const { disk, members, voting } = this.#core
-    const mayVote = !members.isCommittedVoter(from) || this.#disks.verdict.unfit.has(from)
+    const standsBack = stance !== undefined && zxid >= 0n
+    const mayVote =
+      standsBack || !members.isCommittedVoter(from) || this.#disks.verdict.unfit.has(from)
     const isAhead = state === SenderState.looking && round > voting.round
     return leader === NO_VOTE && mayVote && isAhead && !disk.isBlank
   }
@@ -252,7 +287,7 @@ export class Election {
     if (notification.round > round) {
       this.#core.voting.catchUp(notification.round)
       this.#received.clear()
-      const own = this.#disks.ownVote()
+      const own = this.#ownVote()
       this.#propose(this.#isBetter(notification, own) ? notification : own, 'newer round')
     } else if (this.#isBetter(notification, this.#proposal)) {
       this.#propose(notification, reasonOf(notification, this.#proposal))
@@ -272,7 +307,7 @@ export class Election {
     for (const [id, ballot] of overheard) {
       if (ballot.round === this.#core.voting.round) this.#received.set(id, ballot)
     }
-    const own = this.#disks.ownVote()
+    const own = this.#ownVote()
     const best = ballots.reduce<Vote>((a, b) => (this.#isBetter(b, a) ? b : a), own)
     this.#propose(best, 'best that is left')
     this.#evaluate()
@@ -290,7 +325,7 @@ export class Election {
       return
     }
     if (survey.hasRefused(ballot, true) || !this.#disks.isFit(ballot)) return
-    if (ballot.round !== this.#core.voting.round) return
+    if (ballot.round !== this.#core.voting.round || this.#candidates.isPassedOver(leader)) return
     this.#received.set(from, ballot)
     if (this.#counts(this.#received, ballot) && this.#isLed(this.#received, leader, ballot)) {
       this.#decide(ballot, false)
@@ -301,6 +336,7 @@ export class Election {
   #isBetter(vote: Vote, than: Vote): boolean {
     const { me, members, survey } = this.#core
     if (!members.mayLead(Number(vote.leader)) || survey.hasRefused(vote, false)) return false
+    if (this.#candidates.isPassedOver(Number(vote.leader))) return false
     const isRivalFit = this.#disks.isFit(
       than.leader === NO_VOTE ? { ...than, leader: BigInt(me) } : than,
     )
@@ -330,14 +366,17 @@ export class Election {
    * Whether a quorum of any known configuration follows an established leader. One configuration is
    * enough, because following is always safe. If both had to agree, a member that has seen a
    * reconfig which the others never committed would stay out for ever. With an oracle, one of two
-   * voters leads alone. The member `one` is counted as a follower.
+   * voters leads alone. A leader that has just failed this member must really serve its quorum, or
+   * the voters that leave it would keep drawing each other back.
    */
-  #isFollowed(ballot: Ballot, one?: PeerId): boolean {
+  #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
+    const needsProof = this.#candidates.isPassedOver(Number(ballot.leader))
     return members.rulesOfOthers.some(rule =>
       isQuorum(options.hasOracle ? withoutOther(rule, Number(ballot.leader)) : rule, id => {
         const other = this.#established.get(id)
-        return id === one || (other !== undefined && agrees(other, ballot))
+        if (other === undefined) return wouldFollow(id)
+        return agrees(other, ballot) && (!needsProof || isContent(other))
       }),
     )
   }
@@ -373,14 +412,15 @@ export class Election {
 
   #sendVote(to: readonly PeerId[]): void {
     if (to.length === 0) return
-    this.#core.notify(to, this.#proposal, SenderState.looking)
+    const stance = { ...NO_STANCE, passesOver: this.#candidates.ownObjections }
+    this.#core.notify(to, this.#proposal, SenderState.looking, stance)
   }
 
   #explain(): void {
     const { me, members, survey } = this.#core
     const statuses = new Map(members.voters.map(id => [id, this.#statusOf(id)]))
     const ballots = [...this.#established.values()]
-    const isLed = ballots.some(ballot => Number(ballot.leader) === me && this.#isFollowed(ballot))
+    const isLed = ballots.some(ballot => Number(ballot.leader) === me && this.#hasDouble(ballot))
     const isOut = ballots.some(ballot => survey.staysOutOf(ballot))
     const isEarly = this.#turns < FIRST_REMINDER_TURN
     const question = isOut
@@ -398,6 +438,18 @@ export class Election {
       this.#core.note('no leader yet', statusFacts(this.#core, statuses))
     else if (former?.kind === survey.question.kind)
       this.#core.warn(survey.question.kind, { why: survey.question.text })
+  }
+
+  /**
+   * Whether another process leads with this member's id. Voters may also name this member because
+   * they haven't noticed its restart yet, or are still trying to connect to it.
+   */
+  #hasDouble(ballot: Ballot): boolean {
+    const { initLimitTicks, leaderTimeoutMs, syncLimitTicks, tickTimeMs } = this.#core.options
+    const followers = [...this.#established.values()].filter(each => agrees(each, ballot))
+    const areAllSure = leaderTimeoutMs > 0 && followers.every(({ stance }) => stance !== undefined)
+    const noticeMs = areAllSure ? leaderTimeoutMs : (initLimitTicks + syncLimitTicks) * tickTimeMs
+    return this.#elapsedMs > noticeMs && this.#isFollowed(ballot) && followers.every(isContent)
   }
 
   #statusOf(id: PeerId): ElectionStatus {
@@ -427,7 +479,8 @@ export class Election {
     const { members, options } = this.#core
     const graceMs = this.#disks.graceMs([...this.#received.keys()])
     const isSettled = (id: PeerId): boolean =>
-      (this.#unreachable.has(id) && graceMs === 0) || this.#hasAgreed(this.#received.get(id))
+      ((this.#unreachable.has(id) || this.#candidates.isPassedOver(id)) && graceMs === 0) ||
+      this.#hasAgreed(this.#received.get(id))
     const isComplete =
       members.rules.every(rule => rule.voters.every(isSettled)) &&
       (graceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))
@@ -456,6 +509,11 @@ export class Election {
     if (this.#isWaiting) this.#core.clearAlarms(AlarmName.finalize)
     this.#isWaiting = false
   }
+}
+
+/** Whether the sender's leader serves it. Members that can't tell are taken at their word. */
+function isContent({ stance }: Ballot): boolean {
+  return stance === undefined || (stance.isServed && !stance.doubts)
 }
 
 function reasonOf(better: Vote, than: Vote): string {

@@ -92,6 +92,10 @@ export const AlarmName = {
   finalize: 'finalize',
   connect: 'connect',
   tick: 'tick',
+  /** A learner checks whether it has heard from its leader. */
+  watch: 'watch',
+  /** A leader pings between two half ticks. */
+  ping: 'ping',
   /** A leader lost its quorum when a link broke; the link may be restored by now. */
   quorum: 'quorum',
   /** The next slice of a long history. */

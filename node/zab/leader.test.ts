@@ -15,7 +15,7 @@ import { EPOCH_MAX } from './epochs.ts'
 import { Leader } from './leader.ts'
 import { parseConfig } from './members.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
-import { coreOf, Driver, infoOf, TXN } from './testing/driver.ts'
+import { coreOf, Driver, infoOf, TXN, voteFor } from './testing/driver.ts'
 import { APPOINTED_ROUND } from './vote.ts'
 
 const [LAST, EPOCH, FIRST] = [makeZxid(1, 2), makeZxid(2, 0), makeZxid(2, 1)]
@@ -94,18 +94,21 @@ test('learners hear of an epoch, and get history, only after the leader has writ
   )
 })
 
+test('a second process is told that its id is in use only after the first has answered a ping', () => {
+  const leader = new TestLeader().establish(2)
+  const second = infoOf(2, { processId: 7n })
+  equal(leader.introduce(8, 1, second), 'close 8')
+  equal(leader.introduce(9, 1, second), 'close 9')
+  leader.from(2, 'ping')
+  equal(leader.introduce(10, 1, second), `${packetName(PacketType.idInUse)} to 10, close 10`)
+})
+
 test('a leader refuses an introduction that cannot be right, and keeps its role', () => {
   for (const [name, accepted, info, expected] of [
     ['its own id', 1, infoOf(1), 'close 9'],
     ['a newer configuration', 1, infoOf(3, { configVersion: FIRST }), 'close 9'],
     ['the last epoch', EPOCH_MAX, infoOf(3), 'close 9'],
     ['cut short', 1, Uint8Array.of(1), 'close 9'],
-    [
-      'a second process',
-      1,
-      infoOf(2, { processId: 7n }),
-      `${packetName(PacketType.idInUse)} to 9, close 9`,
-    ],
     ['a new link', 2, infoOf(2), 'close 2, LEADERINFO 2:0 to 9'],
     ['a later promise', 3, infoOf(3), 'LEADERINFO 2:0 to 9'],
   ] as const) {
@@ -223,7 +226,7 @@ test('a successor whose predecessor exits waits for voters that may still be con
   const successor = (...ids: number[]) => {
     const leader = new TestLeader().establish(...ids)
     leader.core.voting.resetVote({ ...leader.core.voting.vote, round: APPOINTED_ROUND })
-    leader.role.onLookingVoter(3)
+    leader.role.onNotification(3, voteFor(3))
     for (const link of ids) leader.on({ on: 'linkDown', link })
     return leader
   }
@@ -232,7 +235,7 @@ test('a successor whose predecessor exits waits for voters that may still be con
   cutOff.core.contacts.onPeerDown(3)
   deepEqual([cutOff.alarm('quorum'), asked.alarm('quorum')], ['leave', ''])
   equal(
-    asked.during(() => asked.role.onLookingVoter(3)),
+    asked.during(() => asked.role.onNotification(3, voteFor(3))),
     'leave',
   )
 })

@@ -5,6 +5,7 @@
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { epochOf, isPlausibleEpoch, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
+import { NO_STANCE, type Notification, type Stance } from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeLeaderInfo,
@@ -21,11 +22,12 @@ import { areDifferentIds, isConfirmed, NO_ID, proposedId } from './disks/ensembl
 import type { Step } from './effects.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
 import { HandOver } from './hand-over.ts'
+import { Heartbeat } from './heartbeat.ts'
 import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
 import { follows, type LeaderPhase } from './leader-phase.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { Leadership } from './leadership.ts'
-import { LearnerHandle, readIntroduction } from './learner-handle.ts'
+import { ID_IS_CONNECTED, LearnerHandle, readIntroduction } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncRequests } from './sync-requests.ts'
 
@@ -38,6 +40,7 @@ export class Leader {
   readonly #summary: Summary
   readonly #promises: Set<PeerId>
   readonly #leadership: Leadership
+  readonly #heartbeat: Heartbeat
   readonly #syncs: SyncRequests
   readonly #learnerSync: LearnerSync
   #broadcast: Broadcast
@@ -62,7 +65,8 @@ export class Leader {
       canCommit: () => this.#broadcast.canCommit,
       proceed: () => this.#proceed(),
     })
-    this.#syncs = new SyncRequests(core, this.#handles)
+    this.#heartbeat = new Heartbeat(core, this.#handles)
+    this.#syncs = new SyncRequests(core, this.#handles, ping => this.#heartbeat.noted(ping))
     this.#learnerSync = new LearnerSync(core, this.#links, {
       epoch: () => this.#epoch,
       committedTo: () => (this.isEstablished ? core.history.delivered : core.history.last),
@@ -92,6 +96,10 @@ export class Leader {
     return this.#links.values()
   }
 
+  get stance(): Stance {
+    return { ...NO_STANCE, isServed: this.isEstablished, doubts: this.#heartbeat.isStuck }
+  }
+
   start(): void {
     const afterMs = this.#core.options.tickTimeMs / 2
     this.#core.emit({ do: 'setAlarm', name: AlarmName.tick, afterMs })
@@ -114,6 +122,7 @@ export class Leader {
   stop(): void {
     if (this.isEstablished) this.#core.rememberCommitted()
     this.#core.clearAlarms(AlarmName.tick, AlarmName.catchUp, AlarmName.deferred, AlarmName.quorum)
+    this.#heartbeat.stop()
     if (this.#handOver !== undefined) this.#core.clearAlarms(AlarmName.handOver)
     for (const [link, { id }] of this.#links) {
       this.#core.emit({ do: 'close', link, reason: 'the role ended', member: id })
@@ -155,6 +164,7 @@ export class Leader {
         return
       case 'alarm':
         if (input.name === AlarmName.tick) this.#onTick()
+        if (input.name === AlarmName.ping) this.#ping()
         if (input.name === AlarmName.catchUp) this.#learnerSync.onCatchUp()
         if (input.name === AlarmName.deferred) this.#broadcast.onAlarm()
         if (input.name === AlarmName.quorum) this.#leadership.onAlarm()
@@ -188,9 +198,9 @@ export class Leader {
     }
   }
 
-  /** A voter is looking for a leader. */
-  onLookingVoter(id: PeerId): void {
-    this.#leadership.onLookingVoter(id)
+  /** Hears a voter. */
+  onNotification(from: PeerId, notification: Notification): void {
+    this.#leadership.onNotification(from, notification)
   }
 
   #onPacket(link: LinkId, received: QuorumPacket): void {
@@ -261,9 +271,9 @@ export class Leader {
       return
     }
     const former = this.#handles.get(handle.id)
-    if (former !== undefined && handle.isDuplicateOf(former)) {
-      this.#core.send([handle.link], packet(PacketType.idInUse))
-      this.#close(handle, 'another process with its id is connected')
+    if (former !== undefined && handle.mayBeDuplicateOf(former)) {
+      if (former.isAliveBeside(handle)) this.#core.send([handle.link], packet(PacketType.idInUse))
+      this.#close(handle, ID_IS_CONNECTED)
       return
     }
     if (former !== undefined) this.#close(former, 'replaced by a newer link')
@@ -335,8 +345,10 @@ export class Leader {
     if (this.#phase === 'promises' && currentEpoch !== -1) {
       if (isAhead({ currentEpoch, lastZxid: received.zxid }, this.#summary)) {
         this.#close(handle, 'has history that this member lacks')
-        // A voter with newer history should lead: a new election finds it.
-        if (this.#core.members.isVoter(handle.id)) this.#core.leave(`${handle.id} is ahead`)
+        // A voter with newer history should lead, unless it has just failed to.
+        const { failedLeaders, members } = this.#core
+        const isBetter = members.isVoter(handle.id) && !failedLeaders.has(handle.id)
+        if (isBetter) this.#core.leave(`${handle.id} is ahead`)
         return
       }
       if (received.zxid !== -1n) this.#promises.add(handle.id)
@@ -435,10 +447,11 @@ export class Leader {
     if (!isQuorumOfAll(members.rules, id => this.#isSynced(id))) return
     invariant(this.#core.disk.currentEpoch === this.#epoch, 'a leader serves its current epoch')
     this.#enterPhase('established')
-    this.#core.quorumWait.reset()
+    this.#core.onServed(this.#epoch)
+    this.#heartbeat.checkSetUp(0)
+    this.#heartbeat.planNext()
     this.#core.survey.onServing()
     this.#core.confirmEnsemble()
-    this.#core.voting.establish(this.#epoch)
     // A quorum has the whole history, so all of it is committed.
     const entries = history.deliverTo(history.last)
     if (entries.length > 0) this.#core.emit({ do: 'deliver', entries })
@@ -460,7 +473,7 @@ export class Leader {
 
   #upToDate(handle: LearnerHandle): void {
     handle.upToDateSent(this.#core.options.syncLimitTicks)
-    this.#core.send([handle.link], packet(PacketType.upToDate))
+    this.#core.send([handle.link], this.#heartbeat.noted(packet(PacketType.upToDate)))
   }
 
   #onDurable(upTo: Zxid, isQuick: boolean): void {
@@ -486,8 +499,16 @@ export class Leader {
     }
     this.#broadcast.onTick()
     this.#leadership.onTick()
-    if (this.isEstablished) this.#core.rememberCommitted()
-    if (!this.#core.isLeaving) this.#syncs.ping(this.lastProposed)
+    if (this.isEstablished) {
+      this.#core.rememberCommitted()
+      this.#heartbeat.checkBroadcast()
+    } else this.#heartbeat.checkSetUp(this.#leadership.halfTicksWithoutProgress)
+    if (!this.#core.isLeaving) this.#ping()
+  }
+
+  #ping(): void {
+    this.#syncs.ping(this.lastProposed)
+    this.#heartbeat.planNext()
   }
 
   #onHandOver(to: PeerId | undefined): void {

@@ -3,6 +3,7 @@
  * while an oracle says that it may continue without the other of two voters (oracle.ts).
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
+import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
 import type { Core } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import type { LeaderPhase } from './leader-phase.ts'
@@ -26,7 +27,7 @@ export class Leadership {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #leader: LeaderState
-  /** Voters that were heard looking for a leader and have not connected since. */
+  /** Voters that were heard looking, or with another leader, and have not connected since. */
   readonly #searching = new Set<PeerId>()
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
@@ -51,8 +52,14 @@ export class Leadership {
     this.#phaseHalfTicks = 0
   }
 
-  /** A voter is looking for a leader: the voters that this leader waits for may be gone. */
-  onLookingVoter(id: PeerId): void {
+  get halfTicksWithoutProgress(): number {
+    return this.#phaseHalfTicks
+  }
+
+  /** If a voter doesn't follow this leader, the voters that it waits for may be gone. */
+  onNotification(id: PeerId, { leader, state }: Notification): void {
+    const isLooking = state === SenderState.looking
+    if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
     // This is how Apache's members learn of a successor. If the answer is no help, they ask again.
     if (this.#isAppointed && this.#halfTicks === 0 && !this.#leader.isEstablished()) return
     this.#searching.add(id)
@@ -69,6 +76,7 @@ export class Leadership {
     this.#phaseHalfTicks++
     if (this.#halfTicks % 2 === 0) this.#checkQuorum()
     this.#yieldLeadership()
+    this.#askAbsentVoters()
   }
 
   /**
@@ -154,7 +162,16 @@ export class Leadership {
     if (isQuorumOfAll(members.rules, id => id === me || this.#handles.has(id))) return
     quorumWait.backOff()
     this.#core.emit({ do: 'count', what: 'voterLost', running: 0 })
-    this.#core.leave('voters are missing, and others look for a leader')
+    this.#core.leaveFailed(me, 'voters are missing, and others look for a leader')
+  }
+
+  /** A voter that has elected another leader sends no votes, so it has to be asked. */
+  #askAbsentVoters(): void {
+    const { contacts, isLeaving, isReporting, me, members, voting } = this.#core
+    if (this.#leader.isEstablished() || isLeaving || !isReporting) return
+    const isAbsent = (id: PeerId): boolean => id !== me && !this.#handles.has(id)
+    const to = members.voters.filter(id => isAbsent(id) && !contacts.givesNoStance(id))
+    this.#core.notify(to, voting.vote, SenderState.leading, { ...NO_STANCE, asks: true })
   }
 
   #checkQuorum(): void {
@@ -176,7 +193,7 @@ export class Leadership {
         }
       }
     } else if (this.#phaseHalfTicks > options.initLimitTicks * 2) {
-      this.#core.leave(`no quorum came within initLimit (${phase})`)
+      this.#core.leaveFailed(this.#core.me, `no quorum came within initLimit (${phase})`)
     } else if (!this.#isAccompanied) {
       this.#oracle.ask()
     }

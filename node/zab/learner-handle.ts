@@ -71,6 +71,8 @@ export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): In
   }
 }
 
+export const ID_IS_CONNECTED = 'another process with its id is connected, or was a moment ago'
+
 /** A learner answers a ping every half tick. */
 const ALIVE_HALF_TICKS = 2
 
@@ -94,6 +96,8 @@ export class LearnerHandle {
   #awaited: Zxid = NO_ZXID
   #awaitedHalfTicks = 0
   #confirmedRound = 0
+  /** Another process with this learner's id, and `Silence.resets` at its arrival. */
+  #rival: { readonly processId: bigint; readonly resets: number } | undefined = undefined
   /** Rounds of the pings in flight, oldest first. */
   readonly #pings: number[] = []
   /**
@@ -187,13 +191,24 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether `former` is another process with the same id, and is alive. The link of a machine that
-   * has crashed stays open, but is silent.
+   * Whether `former` is another process with the same id, and may be alive. The link of a machine
+   * that has crashed stays open, but is silent.
    */
-  isDuplicateOf(former: LearnerHandle): boolean {
+  mayBeDuplicateOf(former: LearnerHandle): boolean {
     const { processId } = this.#introduction
     const isOther = processId !== 0n && processId !== former.#introduction.processId
     return isOther && former.silence.halfTicks <= ALIVE_HALF_TICKS
+  }
+
+  /**
+   * Whether this learner has spoken since `rival` first came with the same id. Until then, the rival
+   * may be this learner after a quick restart. It tries again, and soon replaces a silent link.
+   */
+  isAliveBeside(rival: LearnerHandle): boolean {
+    const { processId } = rival.#introduction
+    const { resets } = this.silence
+    if (this.#rival?.processId !== processId) this.#rival = { processId, resets }
+    return resets > this.#rival.resets
   }
 
   isAtLeast(phase: HandlePhase): boolean {

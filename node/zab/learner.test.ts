@@ -163,11 +163,12 @@ test('a learner waits for a paused leader as long as the limit of its phase allo
   )
 })
 
-test('a failed probe ends the role only if the leader is still silent', () => {
-  const learner = new TestLearner().reach('serving')
-  equal(learner.ticksUntil('probe 2 quorum'), 1)
-  equal(learner.from(LEADER, 'ping'), 'answerPing 2')
-  deepEqual([learner.refused(), learner.ticksUntil('probe'), learner.refused()], ['', 1, 'leave'])
+test('a connecting learner leaves a leader that has moved on to another election', () => {
+  const learner = new TestLearner()
+  const hear = (round: bigint) =>
+    learner.during(() => learner.role.onNotification(LEADER, voteFor(2, 'looking', { round })))
+  deepEqual([hear(1n), hear(2n)], ['', 'leave'])
+  ok(learner.core.failedLeaders.has(LEADER))
 })
 
 test('a link that breaks before the first answer is opened again, a limited number of times', () => {
@@ -341,7 +342,9 @@ test('an observer master refuses observers that know more than it does, or that 
   const learner = master()
   equal(learner.introduce(6, infoOf(6, { configVersion: FIRST })), 'close 6')
   equal(learner.introduce(7, Uint8Array.of(1)), 'close 7')
-  match(learner.introduce(8, infoOf(4, { processId: 7n })), /to 8, close 8$/)
+  equal(learner.introduce(8, infoOf(4, { processId: 7n })), 'close 8')
+  learner.from(4, 'ping')
+  match(learner.introduce(18, infoOf(4, { processId: 7n })), /to 18, close 18$/)
   equal(learner.introduce(9, infoOf(4)), 'close 4, LEADERINFO 2:0 to 9')
   equal(learner.from(9, 'request', LAST, request(OpCode.setData)), '')
   learner.from(LEADER, 'proposal', FIRST, TXN)
@@ -446,8 +449,11 @@ test('a learner gives up at once on a leader whose process has ended', () => {
 
 test('an observer takes the followers in turn, and probes its master instead of the leader', () => {
   const core = coreOf({ me: 4, hasObserverMasters: true, connectRetryMs: [1] })
-  for (const id of [1, 3, 1])
-    equal(new TestLearner(core).reach('serving').ticksUntil(`probe ${id} observerMaster`), 1)
+  for (const id of [1, 3, 1]) {
+    const learner = new TestLearner(core).reach('serving')
+    const reactions = Array.from({ length: 5 }, () => learner.alarm('watch'))
+    match(reactions.join(), new RegExp(`probe ${id} observerMaster`))
+  }
 })
 
 test('an observer master sends a long history in slices', () => {

@@ -6,7 +6,12 @@
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
-import { SenderState } from '../../lib/wire/notification.ts'
+import {
+  NO_STANCE,
+  type Notification,
+  SenderState,
+  type Stance,
+} from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
@@ -28,15 +33,16 @@ import type { Step } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
 import { Follower } from './follower.ts'
 import { AlarmName, type Input, type LinkId, type RoleInput } from './inputs.ts'
-import { LeaderContact } from './leader-contact.ts'
+import { LeaderWatch } from './leader-watch.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import type { LearnerPhase } from './learner-phase.ts'
+import { Silence } from './liveness.ts'
 import { parseConfig } from './members.ts'
 import { Observer } from './observer.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncBuffer } from './sync-buffer.ts'
-import type { Decision } from './vote.ts'
+import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /**
  * The time allowed for one message on an open connection. It does not limit how long connecting
@@ -50,7 +56,8 @@ export class Learner {
   readonly leader: PeerId
   readonly #core: Core
   readonly #admission: Admission
-  readonly #contact: LeaderContact
+  readonly #silence: Silence
+  readonly #watch: LeaderWatch
   readonly #stream: Follower | Observer
   /** Serves observers while this member follows. */
   #master: ObserverMaster | undefined = undefined
@@ -81,7 +88,12 @@ export class Learner {
     this.#admission = new Admission(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.disk.observedEpoch !== undefined)
-    this.#contact = new LeaderContact(core, leader)
+    this.#silence = new Silence(core.options.connectLimitTicks || core.options.initLimitTicks)
+    this.#watch = new LeaderWatch(core, leader, {
+      isBusy: () => this.#phase === 'promising' || this.#phase === 'logging',
+      hasMaster: () => this.#servedBy !== undefined,
+      probe: () => void this.#call(true),
+    })
     this.#stream = this.isObserving ? new Observer(core) : new Follower(core)
     this.#buffer = new SyncBuffer('diff', core.history.last)
     this.#delivery = new Delivery(core)
@@ -105,8 +117,13 @@ export class Learner {
     return this.#master?.learners ?? []
   }
 
+  get stance(): Stance {
+    return { ...NO_STANCE, isServed: this.#watch.isServed, doubts: this.#watch.doubts }
+  }
+
   start(): void {
     this.#setTick()
+    this.#watch.start()
     this.#connect()
     if (this.#isLeaderDown) this.expectSignOfLife(1)
   }
@@ -121,10 +138,23 @@ export class Learner {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: messages * ONE_WAY_MS })
   }
 
-  onNotification(from: PeerId, state: SenderState): void {
-    if (!this.#expectsSignOfLife || from !== this.leader || state !== SenderState.leading) return
-    this.#expectsSignOfLife = false
-    this.#core.clearAlarms(AlarmName.handOver)
+  /** Hears a voter. */
+  onNotification(from: PeerId, notification: Notification): void {
+    if (this.#watch.onNotification(from, notification)) this.#depose()
+    else if (from === this.leader && !this.#watch.isServed) this.#onElected(notification)
+  }
+
+  /** The leader has spoken on the election connection, and hasn't served this member yet. */
+  #onElected({ round, state }: Notification): void {
+    if (state === SenderState.leading) {
+      if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
+      this.#expectsSignOfLife = false
+      return
+    }
+    // A learner often knows the result before its leader, which then still looks in the same round.
+    const own = this.#core.voting.vote.round
+    if (own === APPOINTED_ROUND || round <= own || this.#link >= 0) return
+    this.#giveUp(`leader ${this.leader} has moved on to another election`)
   }
 
   /** Whether this member is connecting to a leader that seems to have exited. */
@@ -153,7 +183,7 @@ export class Learner {
   /** Closes the links and clears the alarms of this role. */
   stop(): void {
     if (this.#phase === 'serving') this.#core.rememberCommitted()
-    this.#core.clearAlarms(AlarmName.tick, AlarmName.connect, AlarmName.catchUp)
+    this.#core.clearAlarms(AlarmName.tick, AlarmName.watch, AlarmName.connect, AlarmName.catchUp)
     if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
     if (this.#link >= 0) {
       const member = this.#servedBy ?? this.leader
@@ -167,19 +197,17 @@ export class Learner {
   on(input: RoleInput): void {
     switch (input.on) {
       case 'connected':
-        if (this.#contact.isProof(input.attempt, input.link)) return
         this.#onConnected(input.attempt, input.link)
         return
       case 'connectFailed':
         if (input.attempt === this.#attempt) this.#onConnectFailed()
-        else if (this.#link >= 0) this.#giveUp(this.#contact.onConnectFailed(input.attempt))
         return
       case 'linkDown':
         if (input.link === this.#link) this.#onLinkDown()
         else this.#master?.onLinkDown(input.link)
         return
       case 'progress':
-        if (input.link === this.#link) this.#contact.reset()
+        if (input.link === this.#link) this.#onProgress()
         else this.#master?.onProgress(input.link)
         return
       case 'packets':
@@ -219,6 +247,8 @@ export class Learner {
         else this.#core.emit({ do: 'close', link: input.link, reason: 'this member does not lead' })
         return
       case 'durable':
+        this.#watch.onDurable(input.upTo)
+        return
       case 'propose':
       case 'answer':
       case 'sync':
@@ -233,10 +263,20 @@ export class Learner {
   #connect(): void {
     this.#attempts++
     this.#servedBy = this.#core.masters.next(this.#masters())
-    this.#attempt =
-      this.#servedBy === undefined
-        ? this.#contact.connect(this.leader, 'quorum')
-        : this.#contact.connect(this.#servedBy, 'observerMaster')
+    this.#attempt = this.#call(false)
+  }
+
+  /** Opens a connection. Returns the number with which `connected` or `connectFailed` comes. */
+  #call(isProof: boolean): number {
+    const attempt = this.#core.nextNumber()
+    const port = this.#servedBy === undefined ? 'quorum' : 'observerMaster'
+    this.#core.emit({ do: 'connect', to: this.#servedBy ?? this.leader, attempt, port, isProof })
+    return attempt
+  }
+
+  #onProgress(): void {
+    this.#silence.reset()
+    this.#watch.onReached()
   }
 
   /** The followers that may serve this observer in the leader's place. */
@@ -257,7 +297,7 @@ export class Learner {
     const waitMs = connectRetryMs[this.#attempts - 1]
     this.#attempt = -1
     if (waitMs === undefined || this.#isLeaderDown) {
-      this.#core.leave(`leader ${this.leader} cannot be reached`)
+      this.#giveUp(`leader ${this.leader} cannot be reached`)
       return
     }
     const isTurnOver = this.#servedBy !== undefined && this.#attempts % this.#masters().length === 0
@@ -268,7 +308,7 @@ export class Learner {
   #onLinkDown(): void {
     this.#link = -1
     if (this.#phase !== 'registered') {
-      this.#core.leave(`the link to leader ${this.leader} broke`)
+      this.#giveUp(`the link to leader ${this.leader} broke`)
       return
     }
     // The leader has sent nothing yet: a proxy or a service mesh may accept before the leader does.
@@ -277,13 +317,19 @@ export class Learner {
   }
 
   #onConnected(attempt: number, link: LinkId): void {
+    if (this.#watch.isServed) {
+      this.#watch.onReached()
+      const reason = 'this second link only checked that the leader is up'
+      this.#core.emit({ do: 'close', link, reason })
+      return
+    }
     if (attempt !== this.#attempt || this.#phase !== 'connecting') {
       this.#core.emit({ do: 'close', link, reason: 'too late' })
       return
     }
     this.#link = link
     this.#phase = 'registered'
-    this.#contact.setLimit(this.#core.options.initLimitTicks)
+    this.#silence.setLimit(this.#core.options.initLimitTicks)
     const { me, members, options } = this.#core
     const { acceptedEpoch, ensembleId, resync } = this.#core.disk
     const info = encodeLearnerInfo({
@@ -301,14 +347,18 @@ export class Learner {
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
     if (name === AlarmName.handOver && this.#phase === 'connecting') {
-      this.#giveUp('shows no sign of life')
+      this.#giveUp(`leader ${this.leader} shows no sign of life (connecting)`)
     }
+    if (name === AlarmName.watch && this.#watch.onAlarm()) this.#depose()
     if (name === AlarmName.catchUp) {
       if (this.#phase === 'delivering') this.#deliver()
       else this.#master?.onCatchUp()
     }
     if (name !== AlarmName.tick) return
-    if (this.#giveUp(this.#contact.problem(this.#link >= 0))) return
+    if (this.#silence.tick()) {
+      this.#giveUp(`leader ${this.leader} was silent too long (${this.#phase})`)
+      return
+    }
     this.#master?.onTick()
     // A large snapshot may take longer than initLimit to write. A disk that hangs stays silent.
     if (this.#hasPersisted && this.#takesEarlyPings && this.#phase === 'logging') {
@@ -320,14 +370,23 @@ export class Learner {
   }
 
   #setTick(): void {
-    const afterMs = this.#contact.nextTickMs()
+    const afterMs = this.#core.options.tickTimeMs / 2
     this.#core.emit({ do: 'setAlarm', name: AlarmName.tick, afterMs })
   }
 
-  #giveUp(problem: string | undefined): boolean {
-    if (problem === undefined) return false
-    this.#core.leave(`leader ${this.leader} ${problem} (${this.#phase})`)
-    return true
+  /** Leaves a leader that has failed. If it never served this member, others go first next time. */
+  #giveUp(reason: string): void {
+    if (this.#watch.isServed || this.#servedBy !== undefined) this.#core.leave(reason)
+    else this.#core.leaveFailed(this.leader, reason)
+  }
+
+  #depose(): void {
+    if (this.#servedBy !== undefined) {
+      this.#core.leave(`observer master ${this.#servedBy} is silent (${this.#phase})`)
+      return
+    }
+    const reason = `leader ${this.leader} is silent or stuck, and a quorum agrees`
+    this.#core.leaveFailed(this.leader, `${reason} (${this.#phase})`)
   }
 
   #onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
@@ -339,7 +398,8 @@ export class Learner {
   }
 
   #onPacket(received: QuorumPacket): void {
-    this.#contact.reset()
+    this.#silence.reset()
+    this.#watch.onPacket(received)
     try {
       if (this.#phase === 'serving' || this.#phase === 'delivering') this.#onStream(received)
       else if (received.type !== PacketType.ping) this.#onSyncPacket(received)
@@ -449,7 +509,7 @@ export class Learner {
   }
 
   #onSnapshot({ zxid, continues }: Extract<Input, { on: 'snapshot' }>): void {
-    this.#contact.reset()
+    this.#onProgress()
     if (this.#phase !== 'promised') {
       this.#core.leave(`unexpected SNAP (${this.#phase})`)
       return
@@ -494,7 +554,7 @@ export class Learner {
     const acks = [ackPacket(received.zxid)]
     if (!this.isObserving) for (const zxid of this.#buffer.uncommitted) acks.push(ackPacket(zxid))
     this.#phase = 'logging'
-    this.#contact.setLimit(this.#core.options.initLimitTicks)
+    this.#silence.setLimit(this.#core.options.initLimitTicks)
     const thenSend = acks.map(ack => ({ link: this.#link, packet: ack }))
     this.#token = this.#core.persist(steps, thenSend)
   }
@@ -520,7 +580,7 @@ export class Learner {
     } else if (this.#phase === 'logging') {
       this.#core.disk.enter(this.#epoch, this.#admission.ensembleId, this.#admission.recovery)
       this.#phase = 'acked'
-      this.#contact.setLimit(this.#core.options.syncLimitTicks)
+      this.#silence.setLimit(this.#core.options.syncLimitTicks)
       if (this.#isUpToDate) this.#beginDelivery()
     }
   }
@@ -557,8 +617,8 @@ export class Learner {
   #beginDelivery(): void {
     invariant(this.#core.disk.currentEpoch === this.#epoch, 'a durable history is delivered')
     this.#phase = 'delivering'
-    this.#core.quorumWait.reset()
-    this.#core.voting.establish(this.#epoch)
+    this.#core.onServed(this.#epoch)
+    this.#watch.onServed()
     this.#core.send([this.#link], ackPacket(epochZxid(this.#epoch)))
     this.#deliver()
   }

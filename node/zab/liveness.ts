@@ -3,6 +3,8 @@
  * one late alarm, not a dead link (quorum.md "Liveness").
  */
 export class Silence {
+  /** How often something was received. */
+  resets = 0
   #halfTicks = 0
   #limitTicks: number
 
@@ -12,6 +14,7 @@ export class Silence {
 
   /** Called when something was received. */
   reset(): void {
+    this.resets++
     this.#halfTicks = 0
   }
 

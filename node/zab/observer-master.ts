@@ -18,7 +18,7 @@ import {
 import { type Core, epochZxid, packet } from './core.ts'
 import type { Entry, LinkId, LogSlice } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
-import { LearnerHandle, readIntroduction } from './learner-handle.ts'
+import { ID_IS_CONNECTED, LearnerHandle, readIntroduction } from './learner-handle.ts'
 import { type Route, SessionRoutes } from './session-routes.ts'
 
 /** Packets held back from an Apache observer while it has open syncs. */
@@ -251,9 +251,9 @@ export class ObserverMaster {
       const former = [...this.#handles.values()].find(
         each => each !== handle && each.id === handle.id,
       )
-      if (former !== undefined && handle.isDuplicateOf(former)) {
-        this.#core.send([handle.link], packet(PacketType.idInUse))
-        this.#close(handle, 'another process with its id is connected')
+      if (former !== undefined && handle.mayBeDuplicateOf(former)) {
+        if (former.isAliveBeside(handle)) this.#core.send([handle.link], packet(PacketType.idInUse))
+        this.#close(handle, ID_IS_CONNECTED)
         return
       }
       if (former !== undefined) this.#close(former, 'replaced by a newer link')

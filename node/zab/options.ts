@@ -9,6 +9,11 @@ export interface ZabOptions {
   readonly initLimitTicks: number
   readonly syncLimitTicks: number
   /**
+   * How long a leader may be silent before a quorum gives it up (`leader.timeoutMs`). With 0, only
+   * initLimit and syncLimit apply, and elections pass no member over.
+   */
+  readonly leaderTimeoutMs: number
+  /**
    * After this many commits the leader chooses followers that get proposals late
    * (deferred-proposals.ts); 0: never.
    */
@@ -107,6 +112,7 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
   tickTimeMs: 2000,
   initLimitTicks: 10,
   syncLimitTicks: 5,
+  leaderTimeoutMs: 4000,
   deferAfterCommits: 32,
   lateCommitMs: 10,
   ackTimedEvery: 1000,

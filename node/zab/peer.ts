@@ -22,7 +22,7 @@ import {
   recoveryRefusal,
   type Situation,
 } from './disks/recovery.ts'
-import { SplitWatch } from './disks/split-watch.ts'
+import { isQuestion, SplitWatch } from './disks/split-watch.ts'
 import type { Question } from './disks/survey.ts'
 import { type Disks, replaces } from './disks/verdict.ts'
 import type { Effect, Role, Step } from './effects.ts'
@@ -361,9 +361,8 @@ export class Peer {
       active.start()
       return
     }
-    if (active instanceof Election) active.onReport(from, notification.state)
+    if (active instanceof Election) active.onReport(from, notification)
     else this.#reconsider(from, notification)
-    if (active instanceof Learner) active.onNotification(from, notification.state)
     if (!this.#core.members.isVoter(from)) {
       // Two members that have no vote for each other would answer each other's answers for ever.
       if (notification.state === SenderState.looking) this.#answer(from)
@@ -371,13 +370,16 @@ export class Peer {
     }
     if (active instanceof Election) {
       if (active.decided === undefined) active.onNotification(from, notification)
-    } else if (notification.state === SenderState.looking) {
-      this.#waiting.set(from, notification)
-      this.#answer(from)
-      if (active instanceof Leader) active.onLookingVoter(from)
-    } else if (this.#isServing && notification.state === SenderState.leading) {
-      // The announcement of a successor may overtake the packet that names it.
-      if (notification.round === APPOINTED_ROUND) this.#waiting.set(from, notification)
+      return
+    }
+    const { round, stance, state } = notification
+    // The announcement of a successor may overtake the packet that names it.
+    const isSuccessor =
+      this.#isServing && state === SenderState.leading && round === APPOINTED_ROUND
+    if (state === SenderState.looking || isSuccessor) this.#waiting.set(from, notification)
+    if (state === SenderState.looking || stance?.asks === true) this.#answer(from)
+    if (active instanceof Leader || !isQuestion(notification)) {
+      active?.onNotification(from, notification)
     }
   }
 
@@ -469,7 +471,8 @@ export class Peer {
   }
 
   #answer(to: PeerId): void {
-    this.#core.notify([to], this.#core.voting.vote, SenderState[this.#role])
+    const stance = this.#active instanceof Election ? undefined : this.#active?.stance
+    this.#core.notify([to], this.#core.voting.vote, SenderState[this.#role], stance)
   }
 
   #afterInput(): void {

@@ -110,25 +110,29 @@ function failedLeader(ensembleId: bigint): Peer {
 }
 
 test('a leader that has failed joins another leader of its ensemble', () => {
-  assert.equal(failedLeader(0xabn).describe().role, 'following')
+  const peer = failedLeader(0xabn)
+  peer.step({ on: 'alarm', name: AlarmName.notify })
+  assert.equal(peer.describe().role, 'following')
 })
 
-test('without an identity it waits until the other leader steps down', () => {
+test('without an identity it stands back for a while, because the other leader may hang', () => {
   const peer = failedLeader(0n)
-  assert.equal(peer.describe().role, 'looking')
-  peer.step({ on: 'vote', from: 1, notification: looking(1) })
+  for (let turn = 0; turn < 5; turn++) {
+    assert.equal(peer.describe().role, 'looking')
+    peer.step({ on: 'alarm', name: AlarmName.notify })
+  }
+  peer.step({ on: 'vote', from: 2, notification: { ...looking(3), round: 3n } })
   peer.step({ on: 'alarm', name: AlarmName.finalize })
   assert.equal(peer.describe().role, 'leading')
 })
 
-test('it waits for initLimit and a tick, because the other leader may hang', () => {
-  const { finalizeWaitMs, initLimitTicks, tickTimeMs } = DEFAULT_ZAB_OPTIONS
-  const peer = failedLeader(0n)
-  for (let ms = 0; ms < (initLimitTicks + 1) * tickTimeMs; ms += finalizeWaitMs) {
-    assert.equal(peer.describe().role, 'looking')
-    peer.step({ on: 'alarm', name: AlarmName.finalize })
-  }
+test('an elected leader without a quorum steps down if a voter has another leader', () => {
+  const peer = elected([3])
+  tick(peer, 2)
+  peer.step({ on: 'vote', from: 2, notification: { ...looking(4), state: SenderState.following } })
   assert.equal(peer.describe().role, 'leading')
+  peer.step({ on: 'vote', from: 5, notification: { ...looking(5), state: SenderState.leading } })
+  assert.equal(peer.describe().role, 'looking')
 })
 
 test('a leader waits for a quorum that receives a long snapshot, as long as the transfer advances', () => {

@@ -11,7 +11,6 @@ export class QuorumWait {
   readonly #firstHalfTicks: number
   readonly #mostHalfTicks: number
   #halfTicks: number
-  #hasFailed = false
 
   constructor(tickTimeMs: number, initLimitTicks: number, fixedMs: number | undefined) {
     const limit = initLimitTicks * 2
@@ -27,20 +26,11 @@ export class QuorumWait {
 
   /** The wait ended once more without a quorum. */
   backOff(): void {
-    this.#hasFailed = true
     this.#halfTicks = Math.min(this.#halfTicks * 2, this.#mostHalfTicks)
-  }
-
-  /** Whether the last wait ended without a quorum. True only once for each failure. */
-  takeFailure(): boolean {
-    const hasFailed = this.#hasFailed
-    this.#hasFailed = false
-    return hasFailed
   }
 
   /** An ensemble is established. */
   reset(): void {
-    this.#hasFailed = false
     this.#halfTicks = this.#firstHalfTicks
   }
 }

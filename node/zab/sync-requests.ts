@@ -9,7 +9,7 @@
  * the order of its requests. An answer out of order blocks all its clients for good.
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import { PacketType } from '../../lib/wire/records/quorum.ts'
+import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { type Core, packet } from './core.ts'
 import type { LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
@@ -31,6 +31,7 @@ interface OpenSync {
 export class SyncRequests {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
+  readonly #noted: (ping: QuorumPacket) => QuorumPacket
   readonly #open: OpenSync[] = []
   /** Oldest first; each waits for a later commit. */
   readonly #plain: PlainSync[] = []
@@ -38,7 +39,13 @@ export class SyncRequests {
   #round = 0
   #confirmed = 0
 
-  constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>) {
+  /** `noted` adds to each ping what the leader tells about itself. */
+  constructor(
+    core: Core,
+    handles: ReadonlyMap<PeerId, LearnerHandle>,
+    noted: (ping: QuorumPacket) => QuorumPacket = ping => ping,
+  ) {
+    this.#noted = noted
     this.#core = core
     this.#handles = handles
   }
@@ -99,7 +106,7 @@ export class SyncRequests {
       handle.pingSent(this.#round)
       to.push(handle.link)
     }
-    this.#core.send(to, packet(PacketType.ping, lastProposed))
+    this.#core.send(to, this.#noted(packet(PacketType.ping, lastProposed)))
   }
 
   forget(link: LinkId): void {

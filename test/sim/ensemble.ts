@@ -49,7 +49,7 @@ export class Ensemble implements Witness {
   readonly seen: Machine[]
   readonly clients: readonly Client[]
   readonly workload: Workload
-  readonly properties: readonly Property[] = allProperties(() => this.clients)
+  readonly properties: Property[] = allProperties(() => this.clients)
   /** Copies of disks that a fault made, and may bring back. */
   readonly backups: Volume[] = []
   /** The disk of a member of another ensemble. */
@@ -76,9 +76,10 @@ export class Ensemble implements Witness {
     this.machines[0]!.isApache = options.hasApache === true
     this.seen = [...this.machines]
     for (const machine of this.machines) {
-      machine.onLog = (event, facts) => {
+      machine.onLog = (event, facts, isWarning) => {
         const { nowMs } = this.world
-        for (const property of this.properties) property.onLog?.(machine, event, facts, nowMs)
+        for (const property of this.properties)
+          property.onLog?.(machine, event, facts, nowMs, isWarning)
       }
       machine.onSend = packet => {
         for (const property of this.properties) property.onSend?.(machine, packet)

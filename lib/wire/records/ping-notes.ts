@@ -60,6 +60,10 @@ export interface PingNotes {
   readonly 'holder-lease'?: number
   /** Former leader: how long the leases may last whose holders it cannot name. */
   readonly 'unnamed-lease'?: number
+  /** Leader: its `leader.timeoutMs`. It pings at least four times within that time. */
+  readonly 'leader-timeout'?: number
+  /** Leader: 1 while no quorum answers it, or while its proposals aren't committed. */
+  readonly stuck?: number
 }
 
 export const Notice = { leaseReturned: 1, observerJoined: 2 } as const
@@ -86,6 +90,8 @@ const KINDS: Readonly<Record<string, 'number' | 'list'>> = {
   'led-epoch': 'number',
   'holder-lease': 'number',
   'unnamed-lease': 'number',
+  'leader-timeout': 'number',
+  stuck: 'number',
   'tree-rooms': 'list',
   joined: 'list',
   lost: 'list',

@@ -7,6 +7,7 @@ import {
   type Key,
   membershipLine,
   optional,
+  optionalInteger,
   PORTS,
   property,
   signedInteger,
@@ -78,6 +79,13 @@ class ElectionKeys {
 }
 
 class LeaderKeys {
+  /**
+   * How long a leader may be silent before a majority of the voters replaces it, whether its
+   * machine is gone or its process is frozen. The default is two ticks, and the minimum is 1000.
+   * With 0, members wait for `initLimit` and `syncLimit` as Apache does, and may elect a broken
+   * member again and again. Specific to zkcluster.
+   */
+  timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
   /**
    * How long an elected leader waits for a quorum while other voters look for a leader. With -1, it
    * waits one or two ticks at first, and longer after each attempt.

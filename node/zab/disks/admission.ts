@@ -58,7 +58,10 @@ export class Admission {
     const { disk, survey } = core
     const leader = survey.reports.get(Number(decision.leader))
     const own = { currentEpoch: disk.statedEpoch, lastZxid: disk.statedLast }
-    const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid: decision.zxid }
+    // A leader's vote keeps the zxid of its election, while its report shows what it has now.
+    const lastZxid =
+      leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
+    const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
     // The leader was elected for its data, against the order of votes. It would give way to a
     // learner that states a newer history.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {

@@ -16,6 +16,11 @@ const WARN_EVERY = 15 * ASK_EVERY
 /** Apache answers only a member that looks for a leader. This vote counts in no election. */
 const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
 
+/** Whether the sender only asks for the leader. It has one itself, and names it next. */
+export function isQuestion({ leader, round }: Notification): boolean {
+  return leader === QUESTION.leader && round === QUESTION.round
+}
+
 /** A member that names another leader. Times count half ticks. */
 interface Sighting {
   readonly leader: PeerId

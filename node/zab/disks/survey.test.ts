@@ -38,7 +38,7 @@ test('voters that followed this member, and now have no candidate, prove no dupl
       say(SenderState.following, 3n)
       if (hasNews) say(SenderState.looking, NO_VOTE)
     }
-    for (let i = 0; i < 10; i++) peer.step({ on: 'alarm', name: AlarmName.notify })
+    for (let i = 0; i < 20; i++) peer.step({ on: 'alarm', name: AlarmName.notify })
     return peer.describe().question?.kind
   }
   assert.deepEqual([questionAfter(false), questionAfter(true)], ['id is in use', undefined])

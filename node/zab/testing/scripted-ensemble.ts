@@ -463,7 +463,8 @@ export class ScriptedEnsemble {
         invariant(false, `a scripted ensemble has neither logs nor compression: ${effect.do}`)
         return
       case 'setAlarm':
-        if (effect.name !== 'tick') this.#say(`${id} alarm ${effect.name} +${effect.afterMs}ms`)
+        if (effect.name !== 'tick' && effect.name !== 'watch')
+          this.#say(`${id} alarm ${effect.name} +${effect.afterMs}ms`)
         member.alarms.set(effect.name, this.#nowMs + effect.afterMs)
         return
       case 'clearAlarm':

@@ -63,6 +63,7 @@ export function scriptedOptions(setup: Setup, me: PeerId): ZabOptions {
     ...DEFAULT_ZAB_OPTIONS,
     me,
     tickTimeMs: 1000,
+    leaderTimeoutMs: 2000,
     // A scripted member has no log on disk to read.
     isLogSynced: false,
     isReconfigEnabled: setup.isReconfigEnabled,

@@ -7,6 +7,7 @@ import { NO_AUDIT } from '../../../lib/base/audit.ts'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
+import type { Config } from '../../../node/config/config.ts'
 import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Server, type ServerPorts } from '../../../node/server.ts'
 import { RECORD_FILES } from '../../../node/storage/disk-records.ts'
@@ -58,7 +59,7 @@ export class Machine {
   /** What the administrator does when all faults have ended. */
   remedy: (() => void) | undefined = undefined
   /** Gets the log of the member from `info` on. */
-  onLog: (event: string, facts: LogFacts) => void = nothing
+  onLog: (event: string, facts: LogFacts, isWarning: boolean) => void = nothing
   /** Gets the packets that the member sends to others. */
   onSend: (packet: QuorumPacket) => void = nothing
   /** Whether the oracle lets this one of two voters go on alone (`oraclePath`). */
@@ -191,9 +192,17 @@ export class Machine {
   }
 
   async #open(run: Run): Promise<void> {
-    const server = await Server.open(this.config.read(), this.#portsOf(run))
+    const server = await Server.open(this.#readConfig(), this.#portsOf(run))
     run.server = server
     await server.serve()
+  }
+
+  /** Apache has no `leader.timeoutMs`, and passes no failed leader over. */
+  #readConfig(): Config {
+    const config = this.config.read()
+    const { quorum } = config
+    if (!this.isApache || quorum === undefined) return config
+    return { ...config, quorum: { ...quorum, leader: { ...quorum.leader, timeoutMs: 0 } } }
   }
 
   /** A process ends when its disk fails. Any other error is one of the product. */
@@ -267,11 +276,14 @@ export class Machine {
       this.#world.trace(`${this.id} ${event} ${text.join(' ')}`)
     }
     const quiet = this.#world.isTracing ? trace : nothing
-    const emit = (event: string, facts: LogFacts = {}): void => {
-      quiet(event, facts)
-      if (!process.isGone) this.onLog(event, facts)
-    }
-    return { trace: quiet, debug: quiet, info: emit, warn: emit, error: emit }
+    const emitter =
+      (isWarning: boolean) =>
+      (event: string, facts: LogFacts = {}): void => {
+        quiet(event, facts)
+        if (!process.isGone) this.onLog(event, facts, isWarning)
+      }
+    const warn = emitter(true)
+    return { trace: quiet, debug: quiet, info: emitter(false), warn, error: warn }
   }
 }
 

@@ -14,7 +14,7 @@ export interface Property {
   onAnswer?(answer: Answer): void
   onSessionEnd?(session: bigint, isClosed: boolean): void
   /** A member has logged something. */
-  onLog?(machine: Machine, event: string, facts: LogFacts, nowMs: number): void
+  onLog?(machine: Machine, event: string, facts: LogFacts, nowMs: number, isWarning: boolean): void
   /** A member sends a packet to another one. Called within the event, so it must not throw. */
   onSend?(machine: Machine, packet: QuorumPacket): void
   afterEvent?(machines: readonly Machine[]): void

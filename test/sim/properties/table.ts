@@ -25,7 +25,7 @@ import { Versions } from './versions.ts'
 import { WatchesFirst } from './watches.ts'
 import { WriteOrder } from './write-order.ts'
 
-export function allProperties(clients: () => readonly Client[]): readonly Property[] {
+export function allProperties(clients: () => readonly Client[]): Property[] {
   return [
     new EqualTrees(),
     new OneLeader(),

@@ -1,7 +1,8 @@
 /**
  * The lease: when a member shows that a session with an ephemeral znode has expired, its client
  * knows that it is disconnected. So no other client can take a lock that this one believes to hold.
- * Apache's members take no part in leases, so nothing is promised in an ensemble with one.
+ * Apache's members take no part in leases, so nothing is promised in an ensemble with one, or
+ * with `session.lockGuarantee=false`.
  */
 import { type SessionId, sessionId } from '../../../lib/wire/ids.ts'
 import type { Client } from '../clients/client.ts'
@@ -22,6 +23,7 @@ export class ToldFirst implements Property {
 
   onLog({ server }: Machine, event: string, { isLocal, session }: LogFacts): void {
     if (event !== 'session expired' || isLocal === true || server === undefined) return
+    if (!server.pipeline.config.sessions.hasLockGuarantee) return
     this.#ending.set(sessionId(BigInt(String(session))), server.pipeline.lastProposed)
   }
 

@@ -22,6 +22,8 @@ import {
 } from './stage.ts'
 
 const TICK_MS = 200
+/** The default of `leader.timeoutMs` with such a short tick. */
+const LEADER_TIMEOUT_MS = 1000
 
 /**
  * A leader writes to its own log only, is deposed and returns (2845): its extra writes are
@@ -59,7 +61,7 @@ async function unreachableLeader(ensemble: Ensemble): Promise<void> {
   const startMs = ensemble.world.nowMs
   await anotherLeads(ensemble, old)
   const gapMs = ensemble.world.nowMs - startMs
-  invariant(gapMs <= 4 * TICK_MS, 'four ticks are enough', () => ({ gapMs }))
+  invariant(gapMs <= LEADER_TIMEOUT_MS + TICK_MS, 'the timeout is enough', () => ({ gapMs }))
   await ensemble.rest()
 }
 
@@ -260,7 +262,7 @@ const SLOW_TICK = { settings: ['tickTime=2000'] }
 export const LEADERS: readonly Scene[] = [
   scene('2845, 1154, 1156: a deposed leader returns', deposedLeader),
   scene('a leader pauses and continues', frozenLeader),
-  scene('a leader whose machine is gone', unreachableLeader),
+  scene('a leader whose machine is gone', unreachableLeader, { settings: ['syncLimit=30'] }),
   scene('a follower whose packets are lost', silentFollower),
   scene('a follower that restarts again and again', flappingFollower),
   scene('3537: old votes arrive late', oldVotes),

@@ -282,7 +282,7 @@ async function latePings(ensemble: Ensemble): Promise<void> {
   }
 }
 
-/** The leader pauses for longer than a lease, but not for syncLimit. */
+/** The leader pauses for longer than a lease, but not for syncLimit or `leader.timeoutMs`. */
 async function pauseBeyondLease(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
   const clients = ensemble.clients.filter(({ machine }) => machine !== leader)
@@ -380,7 +380,7 @@ export const LEASES: readonly Scene[] = [
   }),
   withLocks('clients stay through a pause that outlasts the lease', pauseBeyondLease, {
     size: { ...members(3, 1), timeoutsMs: [4000] },
-    settings: [LONG_SYNC_LIMIT],
+    settings: [LONG_SYNC_LIMIT, 'leader.timeoutMs=6000'],
   }),
   withLocks('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]

@@ -151,9 +151,9 @@ export function slowLog({ device }: Machine, ms: number): void {
 export function listen(machine: Machine, event: string): LogFacts[] {
   const { onLog } = machine
   const heard: LogFacts[] = []
-  machine.onLog = (name, facts) => {
+  machine.onLog = (name, facts, isWarning) => {
     if (name === event) heard.push(facts)
-    onLog(name, facts)
+    onLog(name, facts, isWarning)
   }
   return heard
 }

@@ -1,0 +1,64 @@
+/**
+ * Remembers the members that have failed to lead since this member last served, so that the next
+ * election lets the others go first (`candidates.ts`).
+ *
+ * Passing a member over is as safe as not hearing it. The others still elect the best history of a
+ * quorum, and that has every committed transaction.
+ */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { Members } from './members.ts'
+import type { ZabOptions } from './options.ts'
+
+export class FailedLeaders {
+  readonly #options: ZabOptions
+  readonly #members: Members
+  #ids: readonly PeerId[] = []
+  #failures = 0
+
+  constructor(options: ZabOptions, members: Members) {
+    this.#options = options
+    this.#members = members
+  }
+
+  /**
+   * How long an elected leader may go without progress, and how long an election passes members
+   * over. After one failure, further members of a broken minority get half the time, so that their
+   * waits don't add up. When more than a minority has failed, the network or the disks are slow for
+   * all members, so each further failure doubles the time.
+   */
+  get patienceMs(): number {
+    const { initLimitTicks, leaderTimeoutMs, tickTimeMs } = this.#options
+    const minority = Math.floor((this.#members.voters.length - 1) / 2)
+    if (this.#failures === 0) return leaderTimeoutMs
+    if (this.#failures < minority) return leaderTimeoutMs / 2
+    const mostMs = Math.max(leaderTimeoutMs, initLimitTicks * tickTimeMs)
+    return Math.min(leaderTimeoutMs * 2 ** (this.#failures - minority), mostMs)
+  }
+
+  /** The most recent failure comes first. */
+  get ids(): readonly PeerId[] {
+    return this.#ids
+  }
+
+  has(id: PeerId): boolean {
+    return this.#ids.includes(id)
+  }
+
+  /** `id` may be this member's own. */
+  add(id: PeerId): void {
+    if (this.#options.leaderTimeoutMs === 0) return
+    this.#failures++
+    this.#ids = [id, ...this.#ids.filter(each => each !== id)]
+  }
+
+  /** The others have found no leader among themselves, so all members may stand again. */
+  forgive(): void {
+    this.#ids = []
+  }
+
+  /** This member serves. */
+  reset(): void {
+    this.#ids = []
+    this.#failures = 0
+  }
+}

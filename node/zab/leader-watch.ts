@@ -1,0 +1,207 @@
+/**
+ * Decides when a learner gives up a leader that has fallen silent (decision 18). Leaving only helps
+ * if the other voters can elect another leader. So a learner that has heard nothing for half of the
+ * limit asks them, and leaves at the limit if a quorum doubts the leader too, or has none. Without
+ * such a quorum, initLimit and syncLimit apply as they do in Apache.
+ *
+ * Time is counted in checks of this member's own alarm, so a pause of its process adds nothing.
+ */
+import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
+import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
+import { readPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { Core } from './core.ts'
+import { AlarmName } from './inputs.ts'
+import { isQuorumOfAll, withoutOther } from './quorum.ts'
+
+/** The number of checks within the limit. */
+const LIMIT_CHECKS = 8
+const DOUBT_CHECKS = LIMIT_CHECKS / 2
+/** The others are asked at every check. An answer counts for this many checks. */
+const ANSWER_CHECKS = 2
+
+/** What another voter has said about the leader during the present silence. */
+interface Opinion {
+  /** `elsewhere`: it looks for a leader, or has another one. */
+  readonly kind: 'trusts' | 'doubts' | 'elsewhere'
+  readonly atCheck: number
+}
+
+/** What the watch needs from its learner. */
+interface Watched {
+  /** The learner waits for its own disk, so the silence isn't the leader's fault. */
+  isBusy(): boolean
+  /** The learner is served by a follower, and can move without disturbing other members. */
+  hasMaster(): boolean
+  /** Opens a second connection to the leader. Call `onReached` if that succeeds. */
+  probe(): void
+}
+
+export class LeaderWatch {
+  readonly #core: Core
+  readonly #leader: PeerId
+  readonly #learner: Watched
+  readonly #opinions = new Map<PeerId, Opinion>()
+  #isServed = false
+  /** The `leader.timeoutMs` that the leader pings for. Apache and version 0.4 state none. */
+  #statedMs: number | undefined = undefined
+  /** The leader's last ping said that it gets no answers from a quorum, or no commits. */
+  #isLeaderStuck = false
+  #hasHeard = false
+  #silentChecks = 0
+  /** For how many checks of this silence the network may have been down. */
+  #outageChecks = 0
+  #durable: Zxid
+  /** The history at the last check. */
+  #last: Zxid
+  #delivered: Zxid
+
+  constructor(core: Core, leader: PeerId, learner: Watched) {
+    this.#core = core
+    this.#leader = leader
+    this.#learner = learner
+    this.#durable = this.#last = core.history.last
+    this.#delivered = core.history.delivered
+  }
+
+  get isServed(): boolean {
+    return this.#isServed
+  }
+
+  get doubts(): boolean {
+    return this.#silentChecks >= DOUBT_CHECKS
+  }
+
+  start(): void {
+    if (this.#core.options.leaderTimeoutMs === 0) return
+    const afterMs = this.#limitMs / LIMIT_CHECKS
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.watch, afterMs })
+  }
+
+  /** The leader has a quorum, and this member's log is durable. */
+  onServed(): void {
+    this.#isServed = true
+    this.#durable = this.#core.history.last
+    this.start()
+  }
+
+  onPacket({ type, authinfo }: QuorumPacket): void {
+    this.#hasHeard = true
+    if (type !== PacketType.ping && type !== PacketType.upToDate) return
+    const notes = readPingNotes(authinfo)
+    this.#statedMs = notes['leader-timeout']
+    this.#isLeaderStuck = notes.stuck !== undefined
+  }
+
+  /** A part of a snapshot has arrived, or the leader's machine has accepted a probe. */
+  onReached(): void {
+    this.#hasHeard = true
+  }
+
+  onDurable(upTo: Zxid): void {
+    this.#durable = upTo
+  }
+
+  /** Hears a voter. Returns whether to give up the leader. */
+  onNotification(from: PeerId, { leader, stance, state }: Notification): boolean {
+    const isElsewhere = state === SenderState.looking || Number(leader) !== this.#leader
+    const kind = isElsewhere ? 'elsewhere' : stance?.doubts === true ? 'doubts' : 'trusts'
+    // The leader is alive and can be reached, so its link may just be recovering from an outage.
+    const isBack = from === this.#leader && !isElsewhere && !this.#opinions.has(from)
+    if (isBack && !this.#isLeaderStuck) this.#outageChecks = this.#silentChecks
+    this.#opinions.set(from, { kind, atCheck: this.#silentChecks })
+    return !this.#hasLife && this.#isGivenUp
+  }
+
+  /** Returns whether to give up the leader. */
+  onAlarm(): boolean {
+    this.start()
+    const { history } = this.#core
+    const hasLife = this.#hasLife
+    this.#hasHeard = false
+    this.#last = history.last
+    this.#delivered = history.delivered
+    if (hasLife) {
+      this.#silentChecks = this.#outageChecks = 0
+      this.#opinions.clear()
+      return false
+    }
+    this.#silentChecks++
+    if (!this.doubts) return false
+    if (this.#silentChecks >= DOUBT_CHECKS + ANSWER_CHECKS && this.#isCutOff) {
+      this.#outageChecks = this.#silentChecks
+    }
+    if (this.#isGivenUp) return true
+    this.#ask()
+    return false
+  }
+
+  get #limitMs(): number {
+    const { failedLeaders, options } = this.#core
+    if (!this.#isServed) return failedLeaders.patienceMs
+    // A leader that states no timeout pings every half tick.
+    return this.#statedMs ?? Math.max(options.leaderTimeoutMs, 2 * options.tickTimeMs)
+  }
+
+  /** Whether the time since the last check gives no reason to doubt the leader. */
+  get #hasLife(): boolean {
+    if (this.#learner.isBusy()) return true
+    if (!this.#hasHeard || !this.#isLeaderStuck) return this.#hasHeard
+    // If this member is late with its own acknowledgements, another leader would be stuck too.
+    const { delivered } = this.#core.history
+    const isLate = this.#isServed && this.#last > delivered && this.#last > this.#durable
+    return delivered > this.#delivered || isLate
+  }
+
+  #ask(): void {
+    const { contacts, isObserver, me, members, voting } = this.#core
+    // The administrator of an Apache leader has chosen syncLimit with its garbage collections in
+    // mind. Such a leader only counts as silent if its machine accepts no connection either.
+    const isProbed = this.#isServed && this.#statedMs === undefined
+    if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
+    const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
+    if (isObserver) {
+      // Voters of every kind answer an observer that says that it is looking.
+      this.#core.notify(members.voters, this.#core.ownVote(), SenderState.looking, stance)
+      return
+    }
+    const to = members.voters.filter(id => id !== me && !contacts.givesNoStance(id))
+    this.#core.notify(to, voting.vote, SenderState.following, stance)
+  }
+
+  #opinionOf(id: PeerId): Opinion['kind'] | undefined {
+    const opinion = this.#opinions.get(id)
+    if (opinion === undefined) return undefined
+    // Members that can't be asked only speak when they look for a leader, and less and less often.
+    const isRecent = this.#silentChecks - opinion.atCheck <= ANSWER_CHECKS
+    return isRecent || this.#core.contacts.givesNoStance(id) ? opinion.kind : undefined
+  }
+
+  get #isCutOff(): boolean {
+    const { contacts } = this.#core
+    return !this.#isQuorum(id => {
+      if (this.#opinionOf(id) !== undefined) return true
+      return id !== this.#leader && contacts.givesNoStance(id)
+    })
+  }
+
+  get #isGivenUp(): boolean {
+    if (this.#silentChecks < LIMIT_CHECKS) return false
+    if (this.#learner.hasMaster()) return !this.#isCutOff
+    if (this.#isQuorum(id => this.#opinionOf(id) === 'elsewhere')) return true
+    // After an outage, the leader's link may be the last to recover. TCP doubles its pause between
+    // attempts, so that can take as long again as the outage.
+    if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
+    return this.#isQuorum(id => {
+      const opinion = this.#opinionOf(id)
+      return opinion === 'elsewhere' || (opinion === 'doubts' && id !== this.#leader)
+    })
+  }
+
+  /** Whether this member and the given voters are a quorum, or an oracle may make them one. */
+  #isQuorum(has: (id: PeerId) => boolean): boolean {
+    const { me, members, options } = this.#core
+    const rules = members.rules.map(rule => (options.hasOracle ? withoutOther(rule, me) : rule))
+    return isQuorumOfAll(rules, id => id === me || has(id))
+  }
+}
