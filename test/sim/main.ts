@@ -8,6 +8,8 @@ import { setImmediate } from 'node:timers'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { readOptions } from '../../lib/base/io/options.ts'
 import type { Ensemble } from './ensemble.ts'
+import { livenessPlanOf } from './liveness/plan.ts'
+import { type Pause, runLiveness } from './liveness/run.ts'
 import { planOf, playScene, runSeed } from './run.ts'
 import { SCENES } from './scenes/table.ts'
 
@@ -15,6 +17,8 @@ const HELP = `npm run sim -- [options]
   --seed N       the first seed (1)
   --seeds N      how many seeds (1)
   --scene NAME   a named scene instead of random faults
+  --liveness     lasting faults of a minority instead of random faults
+  --keep-going   doesn't stop at the first seed that fails
   --jobs N       threads (one for each core)
   --trace N      lines of the trace that a failing seed prints (100)
 Scenes:
@@ -29,6 +33,8 @@ interface Job {
   readonly traceLines: number
   /** Empty: random faults. */
   readonly scene: string
+  readonly isLiveness: boolean
+  readonly keepsGoing: boolean
 }
 
 interface Outcome {
@@ -36,11 +42,27 @@ interface Outcome {
   readonly simulatedMs: number
   readonly text: string
   readonly isFailed: boolean
+  readonly pauses: readonly Pause[]
 }
 
-function play(
+interface Played {
+  readonly ensemble: Ensemble
+  readonly pauses: readonly Pause[]
+}
+
+async function play(
   seed: number,
-  { scene }: Job,
+  { isLiveness, scene }: Job,
+  isTracing: boolean,
+  see?: (ensemble: Ensemble) => void,
+): Promise<Played> {
+  if (isLiveness) return runLiveness(livenessPlanOf(seed, isTracing), setImmediate, see)
+  return { ensemble: await playFaults(seed, scene, isTracing, see), pauses: [] }
+}
+
+function playFaults(
+  seed: number,
+  scene: string,
   isTracing: boolean,
   see?: (ensemble: Ensemble) => void,
 ): Promise<Ensemble> {
@@ -52,11 +74,11 @@ function play(
 
 /** Runs one seed and describes what it did. */
 async function run(seed: number, job: Job): Promise<Outcome> {
-  const ensemble = await play(seed, job, false)
+  const { ensemble, pauses } = await play(seed, job, false)
   const { machines, properties, world, writes } = ensemble
   const checks = properties.reduce((sum, { checks }) => sum + checks, 0)
   const text = `${machines.length} members, ${world.events} events, ${writes} writes, ${checks} checks`
-  return { seed, simulatedMs: world.nowMs, text, isFailed: false }
+  return { seed, simulatedMs: world.nowMs, text, isFailed: false, pauses }
 }
 
 /** Runs a seed that has failed once more, now with a trace. */
@@ -74,7 +96,7 @@ async function explain(seed: number, job: Job, first: unknown): Promise<Outcome>
   const trace = seen?.world.recentTrace.slice(-job.traceLines) ?? []
   const text = ['FAILED', ...trace, seen?.summary(), String(error)].join('\n')
   const both = String(error) === String(first) ? text : `${text}\nfirst run: ${String(first)}`
-  return { seed, simulatedMs: 0, text: both, isFailed: true }
+  return { seed, simulatedMs: 0, text: both, isFailed: true, pauses: [] }
 }
 
 async function work(job: Job, report: (outcome: Outcome) => void): Promise<void> {
@@ -86,7 +108,7 @@ async function work(job: Job, report: (outcome: Outcome) => void): Promise<void>
       outcome = await explain(seed, job, error)
     }
     report(outcome)
-    if (outcome.isFailed) return
+    if (outcome.isFailed && !job.keepsGoing) return
   }
 }
 
@@ -95,25 +117,43 @@ async function main(): Promise<void> {
     seed: 1,
     seeds: 1,
     scene: '',
+    liveness: false,
+    'keep-going': false,
     jobs: availableParallelism(),
     trace: 100,
   })
   const { seed: first, scene } = options
   const end = first + options.seeds
   const step = Math.max(1, Math.min(options.jobs, options.seeds))
-  const common = { end, step, traceLines: options.trace, scene }
+  const keepsGoing = options['keep-going']
+  const common = {
+    end,
+    step,
+    traceLines: options.trace,
+    scene,
+    isLiveness: options.liveness,
+    keepsGoing,
+  }
   const startedMs = performance.now()
   let simulatedMs = 0
   let seeds = 0
+  const longest = new Map<string, { readonly ms: number; readonly seed: number }>()
   const report = (outcome: Outcome): void => {
     simulatedMs += outcome.simulatedMs
-    seeds++
+    if (!outcome.isFailed) seeds++
+    for (const { kind, ms } of outcome.pauses) {
+      if (ms > (longest.get(kind)?.ms ?? 0)) longest.set(kind, { ms, seed: outcome.seed })
+    }
     process.stdout.write(`seed ${outcome.seed} ${outcome.text}\n`)
-    if (outcome.isFailed) process.exit(1)
+    if (outcome.isFailed) process.exitCode = 1
+    if (outcome.isFailed && !keepsGoing) process.exit()
   }
   const jobs = Array.from({ length: step }, (_, i) => ({ ...common, first: first + i }))
   if (step === 1) await work(jobs[0]!, report)
   else await Promise.all(jobs.map(job => inThread(job, report)))
+  for (const [kind, { ms, seed }] of [...longest].sort(([a], [b]) => a.localeCompare(b))) {
+    process.stdout.write(`longest pause ${kind}: ${(ms / 1000).toFixed(1)} s (seed ${seed})\n`)
+  }
   const seconds = (performance.now() - startedMs) / 1000
   const rate = (simulatedMs / 1000 / seconds).toFixed(0)
   const hours = (simulatedMs / 3_600_000).toFixed(2)

@@ -5,6 +5,7 @@ import { TIMEOUT_MS } from './clients/client.ts'
 import { Crowd, smallMemory } from './clients/crowd.ts'
 import { Ensemble, type EnsembleOptions, type Soon } from './ensemble.ts'
 import type { Fault } from './faults/fault.ts'
+import { strikeFor } from './faults/strike.ts'
 import { FAULTS } from './faults/table.ts'
 import { WRONG_DISKS } from './faults/wrong-disks.ts'
 import type { Volume } from './machine/volume.ts'
@@ -91,7 +92,7 @@ export async function runSeed(
   if (plan.faults.some(({ name }) => name === 'disk of another ensemble')) {
     ensemble.foreign = await foreignDisk(soon)
   }
-  const { struck, workload, world } = ensemble
+  const { workload, world } = ensemble
   if (plan.hasCrowd)
     for (const machine of ensemble.machines) machine.memory = smallMemory(plan.seed)
   workload.everyMs = plan.askEveryMs
@@ -101,22 +102,8 @@ export async function runSeed(
   if (plan.procedure !== undefined) await administer(ensemble, plan, plan.procedure)
   const crowd = plan.hasCrowd ? await gatherCrowd(ensemble, plan) : undefined
   for (let round = 0; round < ROUNDS; round++) {
-    let isFaulty = true
-    for (const fault of plan.faults) {
-      const next = (): void => {
-        world.after(1 + world.random.int(2 * fault.everyMs), () => {
-          if (!isFaulty) return
-          world.trace(`fault: ${fault.name}`)
-          struck.set(fault.name, (struck.get(fault.name) ?? 0) + 1)
-          fault.strike(ensemble, world.random)
-          next()
-        })
-      }
-      next()
-    }
     workload.isOn = true
-    await ensemble.run(ROUND_MS)
-    isFaulty = false
+    await strikeFor(ensemble, plan.faults, ROUND_MS)
     crowd?.leave()
     await ensemble.rest()
   }

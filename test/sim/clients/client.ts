@@ -42,6 +42,8 @@ export class Client implements ClientEnd {
   notifications = 0
   /** False: it reaches no member with a new connection. */
   canConnect = true
+  /** The longest pause before it tries to connect again. */
+  retryMsBelow: number = RETRY_MS_BELOW
   /** 0: no session at present. */
   session = 0n
   /** The newest zxid that a member has shown. */
@@ -222,7 +224,7 @@ export class Client implements ClientEnd {
       const reply = { error: undefined }
       this.#witness.onAnswer(answerTo(question, reply, 0n, question.isSuper, undefined))
     }
-    this.#world.after(this.#world.random.int(RETRY_MS_BELOW), () => this.#connect())
+    this.#world.after(this.#world.random.int(this.retryMsBelow), () => this.#connect())
   }
 
   /** Pings the member, and leaves it when it is silent. */

@@ -39,6 +39,18 @@ const oneWay: Fault = {
   },
 }
 
+/** Unlike the cuts above, this makes TCP wait for ever longer, and new connections time out. */
+const firewall: Fault = {
+  name: 'firewall',
+  everyMs: 3000,
+  strike: ({ machines, net, world }, random) => {
+    const to = random.pick(machines).id
+    const port = random.pick([{}, { port: 'election' }, { port: 'quorum' }] as const)
+    const effect = random.pick(['drop', 'reject', 'acceptAndClose'] as const)
+    world.after(random.pick([300, 1000, 4000]), net.add({ to, ...port, effect }))
+  },
+}
+
 const reset: Fault = {
   name: 'reset',
   everyMs: 1000,
@@ -102,6 +114,7 @@ export const LINK_FAULTS: readonly Fault[] = [
   partition,
   partialPartition,
   oneWay,
+  firewall,
   reset,
   slowLinks,
   oldVote,

@@ -10,7 +10,12 @@ const crash: Fault = {
 const powerLoss: Fault = {
   name: 'power loss',
   everyMs: 2000,
-  strike: ({ machines }, random) => random.pick(machines).end(true),
+  strike: ({ machines, net }, random) => {
+    const machine = random.pick(machines)
+    // If the machine is back quickly, the others see its connections reset instead.
+    if (random.chance(50)) net.forgetConnections(machine.id)
+    machine.end(true)
+  },
 }
 
 /** One power supply for several machines. */

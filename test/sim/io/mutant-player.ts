@@ -39,13 +39,21 @@ function report(seed: number, violation: string | undefined): void {
 // Only now is the production code loaded.
 const { planOf, playScene, runSeed } = await import('../run.ts')
 const { SCENES } = await import('../scenes/table.ts')
+const { livenessPlanOf } = await import('../liveness/plan.ts')
+const { runLiveness } = await import('../liveness/run.ts')
+
+async function play(seed: number): Promise<unknown> {
+  if (mutant.isOfLiveness === true) return runLiveness(livenessPlanOf(seed, false), setImmediate)
+  if (only === '') await runSeed(planOf(seed, false), setImmediate)
+  const scene = SCENES.find(({ name }) => name === chosen) ?? SCENES[seed % SCENES.length]!
+  return playScene(scene, seed, false, setImmediate)
+}
+
 report(0, undefined)
 for (let seed = 1; seed <= seeds; seed++) {
   let violation: string | undefined
   try {
-    if (only === '') await runSeed(planOf(seed, false), setImmediate)
-    const scene = SCENES.find(({ name }) => name === chosen) ?? SCENES[seed % SCENES.length]!
-    await playScene(scene, seed, false, setImmediate)
+    await play(seed)
   } catch (error) {
     violation = String(error).replace(/^(Violation|Error): /, '')
   }

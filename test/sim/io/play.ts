@@ -25,7 +25,8 @@ export async function play(job: Job): Promise<Result> {
   } catch (cause) {
     player = undefined
     const scene = job.scene === undefined ? '' : `--scene '${job.scene}' `
-    throw new Error(`${String(cause)} (npm run sim -- ${scene}--seed ${job.seed})`, { cause })
+    const kind = job.isLiveness === true ? '--liveness ' : scene
+    throw new Error(`${String(cause)} (npm run sim -- ${kind}--seed ${job.seed})`, { cause })
   }
 }
 

@@ -3,6 +3,8 @@ import { setImmediate } from 'node:timers'
 import { parentPort } from 'node:worker_threads'
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
+import { livenessPlanOf } from '../liveness/plan.ts'
+import { runLiveness } from '../liveness/run.ts'
 import { planOf, playScene, runSeed } from '../run.ts'
 import { SCENES } from '../scenes/table.ts'
 
@@ -11,6 +13,8 @@ export interface Job {
   readonly isTracing?: boolean
   /** The name of a scene. Default: random faults. */
   readonly scene?: string
+  /** Plays the liveness check instead. */
+  readonly isLiveness?: boolean
 }
 
 export interface Result {
@@ -32,7 +36,10 @@ async function answer(job: Job): Promise<void> {
   parentPort?.postMessage(result, [])
 }
 
-function run({ seed, isTracing = false, scene }: Job): Promise<Ensemble> {
+async function run({ seed, isLiveness, isTracing = false, scene }: Job): Promise<Ensemble> {
+  if (isLiveness === true) {
+    return (await runLiveness(livenessPlanOf(seed, isTracing), setImmediate)).ensemble
+  }
   if (scene === undefined) return runSeed(planOf(seed, isTracing), setImmediate)
   const known = SCENES.find(({ name }) => name === scene)
   invariant(known !== undefined, 'the scene is in the table')

@@ -17,6 +17,8 @@ export class Device {
   sizeBytes: number = 64 << 20
   /** The share of operations that fail with EIO. */
   errorPercent = 0
+  /** These operations never end. `heal` doesn't change that. */
+  hangs: 'log' | 'everything' | undefined = undefined
 
   heal(): void {
     this.slowestMs = 1
@@ -160,6 +162,7 @@ export class SimulatedDisk implements Disk {
       write: (bytes, at, done) => {
         const write = { file, bytes, at }
         this.#writes.add(write)
+        if (this.#device.hangs === 'log') return
         const { quickestLogMs, slowestLogMs } = this.#device
         this.#after(
           slowestLogMs,
@@ -172,6 +175,8 @@ export class SimulatedDisk implements Disk {
         )
       },
       writeNow: (bytes, at) => {
+        // A synchronous write that hangs stops the whole process.
+        if (this.#device.hangs !== undefined) this.#process.freeze()
         const error = finish(bytes, at)
         if (error !== undefined) throw error
       },
@@ -218,6 +223,7 @@ export class SimulatedDisk implements Disk {
   }
 
   #after(slowestMs: number, callback: () => void, quickestMs = 0): void {
+    if (this.#device.hangs === 'everything') return
     const part = this.#world.random.int(1000) / 1000
     this.#world.after(quickestMs + part * (slowestMs - quickestMs), callback)
   }

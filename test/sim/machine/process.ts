@@ -13,6 +13,8 @@ export class Process {
   readonly #world: World
   isGone = false
   #isPaused = false
+  /** The number of lasting faults that keep the process from running. */
+  #freezes = 0
   /** An event is being handled. What it causes at once belongs to it. */
   #isInside = false
   #held: (() => void)[] = []
@@ -24,7 +26,7 @@ export class Process {
   /** Runs the callback in this process, after a pause if there is one. */
   enter(callback: () => void): void {
     if (this.isGone) return
-    if (this.#isPaused || (this.#held.length > 0 && !this.#isInside)) {
+    if (this.#isStopped || (this.#held.length > 0 && !this.#isInside)) {
       this.#held.push(callback)
       return
     }
@@ -59,10 +61,23 @@ export class Process {
     this.#catchUp()
   }
 
+  /** Like `pause`, but `resume` doesn't end it. Returns a function that does. */
+  freeze(): () => void {
+    this.#freezes++
+    return () => {
+      this.#freezes--
+      this.#catchUp()
+    }
+  }
+
+  get #isStopped(): boolean {
+    return this.#isPaused || this.#freezes > 0
+  }
+
   /** Events of the pause come first and in their order, as the packets of a connection do. */
   #catchUp(): void {
     this.#world.after(0, () => {
-      const next = this.#isPaused ? undefined : this.#held.shift()
+      const next = this.#isStopped ? undefined : this.#held.shift()
       if (next === undefined) return
       this.#run(next)
       this.#catchUp()

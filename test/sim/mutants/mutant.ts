@@ -8,6 +8,8 @@ export interface Mutant {
   readonly replace: string
   /** The scene that seeds play besides random faults. Absent: all of them in turn. */
   readonly scene?: string
+  /** Seeds play the liveness check instead of random faults and scenes. */
+  readonly isOfLiveness?: boolean
 }
 
 /** The source with the mistake. Throws if the text to find is not there exactly once. */

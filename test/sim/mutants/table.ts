@@ -1,8 +1,15 @@
 /** All mistakes that `npm run sim:mutants` makes on purpose. */
 import { CONSENSUS } from './consensus.ts'
 import { LEASES } from './leases.ts'
+import { LIVENESS } from './liveness.ts'
 import type { Mutant } from './mutant.ts'
 import { SERVICE } from './service.ts'
 import { STORAGE } from './storage.ts'
 
-export const MUTANTS: readonly Mutant[] = [...CONSENSUS, ...STORAGE, ...SERVICE, ...LEASES]
+export const MUTANTS: readonly Mutant[] = [
+  ...CONSENSUS,
+  ...STORAGE,
+  ...SERVICE,
+  ...LEASES,
+  ...LIVENESS,
+]

@@ -1,0 +1,52 @@
+/**
+ * A healthy majority always serves: no pause between two writes that its members acknowledge is
+ * longer than a bound.
+ */
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import { type Answer, isWrite } from '../clients/history.ts'
+import type { Property } from '../properties/property.ts'
+import { Violation } from '../violation.ts'
+import type { World } from '../world.ts'
+
+export class WritesResume implements Property {
+  readonly name = 'a healthy majority serves'
+  checks = 0
+  boundMs: number = Number.POSITIVE_INFINITY
+  /** The longest pause since `watch`. It includes the time until a client asks again. */
+  longestMs = 0
+  readonly #world: World
+  #healthy: readonly PeerId[] = []
+  #watchedSinceMs = 0
+  #pausedSinceMs = 0
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** From now on, only requests that are sent to these members later count. */
+  watch(healthy: readonly PeerId[], boundMs: number): void {
+    this.#healthy = healthy
+    this.boundMs = boundMs
+    this.#watchedSinceMs = this.#pausedSinceMs = this.#world.nowMs
+    this.longestMs = 0
+  }
+
+  get pauseMs(): number {
+    return this.#world.nowMs - this.#pausedSinceMs
+  }
+
+  onAnswer(answer: Answer): void {
+    if (answer.error !== 0 || !isWrite(answer) || answer.askedAtMs < this.#watchedSinceMs) return
+    // Client 0 is at member 1, and so on.
+    if (!this.#healthy.includes(answer.client + 1)) return
+    this.checks++
+    this.longestMs = Math.max(this.longestMs, this.pauseMs)
+    this.#pausedSinceMs = this.#world.nowMs
+  }
+
+  afterEvent(): void {
+    if (this.pauseMs <= this.boundMs) return
+    const ids = this.#healthy.join(', ')
+    throw new Violation(this.name, `members ${ids} took no write for ${this.boundMs} ms`)
+  }
+}
