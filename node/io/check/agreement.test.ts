@@ -33,7 +33,10 @@ function setUp(t: TestContext, lines: string = '') {
     `dataDir=${folder}\nclientPort=${client}\nclientPortAddress=127.0.0.1
 admin.serverPort=${admin}\nadmin.serverAddress=127.0.0.1\n${lines}`,
   )
-  const check = () => spawnSync(PROGRAM, [...ARGS, '--check', path], { encoding: 'utf8' })
+  const check = (flags: string = '') => {
+    const env = { ...process.env, SERVER_JVMFLAGS: flags }
+    return spawnSync(PROGRAM, [...ARGS, '--check', path], { env, encoding: 'utf8' })
+  }
   /** Returns whether the server has started. It runs during `use`. */
   const start = async (use?: () => Promise<void>) => {
     const server = spawn(PROGRAM, [...ARGS, path], {
@@ -103,4 +106,13 @@ test('the newest log must be writable, but older logs need not be', SLOW, async 
   await agree(true, /is valid for/)
   chmodSync(newest, 0o444)
   await agree(false, /^Error: The user \S+ may not write .*log\.\w+\. Run `chown/m)
+})
+
+test('an unreadable JAAS file is named, with the user and a remedy', SLOW, t => {
+  const { folder, check } = setUp(t)
+  const jaas = join(folder, 'jaas.conf')
+  writeFileSync(jaas, '', { mode: 0 })
+  const { status, stderr } = check(`-Djava.security.auth.login.config=${jaas}`)
+  assert.match(stderr, /^The user \S+ may not read \S+jaas.conf \(EACCES\). Check the owner/)
+  assert.equal(status, 3)
 })

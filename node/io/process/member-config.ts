@@ -230,10 +230,14 @@ function readBytes(path: string): Uint8Array | undefined {
     }
     return readFileSync(path)
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
+    const failure = error as NodeJS.ErrnoException
+    const { code } = failure
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
     // If a file to be mounted does not exist, Docker creates a directory with its name.
     if (code === 'EISDIR') throw new ConfigError([`${path}: is a directory; expected a file`])
+    if (code === 'EACCES') {
+      failure.message = `The user ${userName()} may not read ${path} (EACCES). Check the owner and the permissions of this file and of its folders`
+    }
     throw error
   }
 }
