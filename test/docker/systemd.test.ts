@@ -134,8 +134,9 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     assert.deepEqual(versionsIn(rebooted), [OURS, OURS, OURS])
     const kafkasAfterReboot = await machines.onAll(KAFKA_PID)
 
-    // With reconfig, zoo.cfg names a file in the old folder. Apache writes that folder's real path.
+    // With reconfig, zoo.cfg names a file in the old folder, by its link or by its real path.
     await machines.onAll('grep ^dynamicConfigFile=/etc/zookeeper/ /etc/zookeeper/conf/zoo.cfg')
+    await machines.on('zk1', `sed -i 's|/conf_example/|/conf/|' /etc/zookeeper/conf/zoo.cfg`)
     await machines.on('zk3', `sed -i 's|/conf/|/conf_example/|' /etc/zookeeper/conf/zoo.cfg`)
     const [move, purge] = commandBlocks(SWAP, 'Remove Apache')
     await machines.inTurn(move)
