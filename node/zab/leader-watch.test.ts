@@ -111,6 +111,18 @@ test('an Apache leader is kept for as long as its machine accepts connections', 
   deepEqual([after(true), after(false)], [undefined, 4000])
 })
 
+test('an Apache leader that pings but commits nothing is given up after syncLimit', () => {
+  const ping = packet(PacketType.ping)
+  const { core, leavesAfterMs, watch } = watching({ ping, options: { syncLimitTicks: 10 } })
+  core.history.append({ zxid: makeZxid(1, 3), bytes: TXN })
+  watch.onDurable(makeZxid(1, 3))
+  const pingsOn = (): boolean => {
+    watch.onPacket(ping)
+    return watch.onNotification(3, DOUBTS)
+  }
+  equal(leavesAfterMs(pingsOn), 10_000)
+})
+
 test('one of two voters needs no second opinion if an oracle decides', () => {
   const after = (hasOracle: boolean) =>
     watching({ voters: 2, options: { hasOracle } }).leavesAfterMs(() => false)

@@ -19,6 +19,8 @@ const LIMIT_CHECKS = 8
 const DOUBT_CHECKS = LIMIT_CHECKS / 2
 /** The others are asked at every check. An answer counts for this many checks. */
 const ANSWER_CHECKS = 2
+/** A working link carries a ping at every second check, or a little later. */
+const QUIET_CHECKS = 3
 
 /** What another voter has said about the leader during the present silence. */
 interface Opinion {
@@ -45,10 +47,14 @@ export class LeaderWatch {
   #isServed = false
   /** The `leader.timeoutMs` that the leader pings for. Apache and version 0.4 state none. */
   #statedMs: number | undefined = undefined
-  /** The leader's last ping said that it gets no answers from a quorum, or no commits. */
+  /** The leader's last ping showed that it gets no answers from a quorum, or no commits. */
   #isLeaderStuck = false
   #hasHeard = false
+  /** Checks since the leader last did its work, and since its link last carried anything. */
   #silentChecks = 0
+  #quietChecks = 0
+  /** The leader has been heard again during the present silence. */
+  #isBack = false
   /** For how many checks of this silence the network may have been down. */
   #outageChecks = 0
   #durable: Zxid
@@ -86,15 +92,20 @@ export class LeaderWatch {
   }
 
   onPacket({ type, authinfo }: QuorumPacket): void {
+    if (this.#quietChecks >= QUIET_CHECKS) this.#onBack()
+    this.#quietChecks = 0
     this.#hasHeard = true
     if (type !== PacketType.ping && type !== PacketType.upToDate) return
     const notes = readPingNotes(authinfo)
     this.#statedMs = notes['leader-timeout']
-    this.#isLeaderStuck = notes.stuck !== undefined
+    // Apache says nothing, but its proposals stay open.
+    const hasOpen = this.#isServed && this.#core.history.undelivered > 0
+    this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
 
   /** A part of a snapshot has arrived, or the leader's machine has accepted a probe. */
   onReached(): void {
+    this.#isLeaderStuck = false
     this.#hasHeard = true
   }
 
@@ -106,9 +117,7 @@ export class LeaderWatch {
   onNotification(from: PeerId, { leader, stance, state }: Notification): boolean {
     const isElsewhere = state === SenderState.looking || Number(leader) !== this.#leader
     const kind = isElsewhere ? 'elsewhere' : stance?.doubts === true ? 'doubts' : 'trusts'
-    // The leader is alive and can be reached, so its link may just be recovering from an outage.
-    const isBack = from === this.#leader && !isElsewhere && !this.#opinions.has(from)
-    if (isBack && !this.#isLeaderStuck) this.#outageChecks = this.#silentChecks
+    if (from === this.#leader && !isElsewhere && this.#quietChecks >= QUIET_CHECKS) this.#onBack()
     this.#opinions.set(from, { kind, atCheck: this.#silentChecks })
     return !this.#hasLife && this.#isGivenUp
   }
@@ -118,11 +127,13 @@ export class LeaderWatch {
     this.start()
     const { history } = this.#core
     const hasLife = this.#hasLife
+    this.#quietChecks = this.#hasHeard ? 0 : this.#quietChecks + 1
     this.#hasHeard = false
     this.#last = history.last
     this.#delivered = history.delivered
     if (hasLife) {
       this.#silentChecks = this.#outageChecks = 0
+      this.#isBack = false
       this.#opinions.clear()
       return false
     }
@@ -134,6 +145,23 @@ export class LeaderWatch {
     if (this.#isGivenUp) return true
     this.#ask()
     return false
+  }
+
+  /** The leader is alive and can be reached, so its links may just be recovering from an outage. */
+  #onBack(): void {
+    if (!this.#isBack) this.#outageChecks = this.#silentChecks
+    this.#isBack = true
+  }
+
+  /** An Apache leader that still pings keeps all of syncLimit. */
+  get #limitChecks(): number {
+    const { syncLimitTicks, tickTimeMs } = this.#core.options
+    if (!this.#isUnstated || this.#quietChecks >= QUIET_CHECKS) return LIMIT_CHECKS
+    return LIMIT_CHECKS * Math.max(1, (syncLimitTicks * tickTimeMs) / this.#limitMs)
+  }
+
+  get #isUnstated(): boolean {
+    return this.#isServed && this.#statedMs === undefined
   }
 
   get #limitMs(): number {
@@ -157,7 +185,7 @@ export class LeaderWatch {
     const { contacts, isObserver, me, members, voting } = this.#core
     // The administrator of an Apache leader has chosen syncLimit with its garbage collections in
     // mind. Such a leader only counts as silent if its machine accepts no connection either.
-    const isProbed = this.#isServed && this.#statedMs === undefined
+    const isProbed = this.#isUnstated && this.#quietChecks >= QUIET_CHECKS
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
     const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
     if (isObserver) {
@@ -186,7 +214,7 @@ export class LeaderWatch {
   }
 
   get #isGivenUp(): boolean {
-    if (this.#silentChecks < LIMIT_CHECKS) return false
+    if (this.#silentChecks < this.#limitChecks) return false
     if (this.#learner.hasMaster()) return !this.#isCutOff
     if (this.#isQuorum(id => this.#opinionOf(id) === 'elsewhere')) return true
     // After an outage, the leader's link may be the last to recover. TCP doubles its pause between

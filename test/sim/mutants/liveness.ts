@@ -5,7 +5,7 @@ const MISTAKES: readonly Mutant[] = [
   {
     name: 'followers never give up a silent leader',
     file: 'node/zab/leader-watch.ts',
-    find: 'if (this.#silentChecks < LIMIT_CHECKS) return false',
+    find: 'if (this.#silentChecks < this.#limitChecks) return false',
     replace: 'return false',
   },
   {
