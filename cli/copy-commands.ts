@@ -168,25 +168,25 @@ async function deleteOriginals(job: Job, znodes: readonly ReadZnode[], to: strin
 
 const USAGE = '[--dry-run] [--overwrite] [--counters steps]'
 const OPTIONS = {
-  'dry-run': flag('only lists what would change'),
-  overwrite: flag('also changes existing znodes that have other data or another ACL'),
+  'dry-run': flag('lists what would change, without changing anything'),
+  overwrite: flag('overwrites existing znodes that have different data or a different ACL'),
   counters: valued(
     'steps',
-    'raises a sequence counter by at most this number; default: 10 million',
+    'the most that a sequence counter may be advanced; default: 10 million',
   ),
 } as const
 
 export const COPY_COMMANDS: Readonly<Record<string, Command>> = {
   export: {
     usage: 'path [file]',
-    does: 'writes a subtree as JSON, with data, ACLs, sequence counters and quotas',
+    does: 'exports a subtree as JSON, with data, ACLs, sequence counters and quotas',
     words: [1, 2],
     pathAt: 0,
     run: exportSubtree,
   },
   import: {
     usage: `${USAGE} file [path]`,
-    does: 'creates what `export`, zk-shell or ZooNavigator has written, there or at another path',
+    does: 'imports a file from `export`, zk-shell or ZooNavigator, to its original path or a new one',
     options: OPTIONS,
     words: [1, 2],
     pathAt: 1,
@@ -199,7 +199,7 @@ export const COPY_COMMANDS: Readonly<Record<string, Command>> = {
   },
   cp: {
     usage: `${USAGE} from to`,
-    does: 'copies a subtree; each end is /path here or host:port/path of another ensemble',
+    does: 'copies a subtree; for a path in another ensemble, write host:port/path',
     options: OPTIONS,
     words: [2, 2],
     run: copy,

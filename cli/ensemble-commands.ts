@@ -74,10 +74,10 @@ const RECONFIG_USAGE =
 export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
   config: {
     usage: '[-c] [-w] [-s]',
-    does: 'prints the members of the ensemble',
+    does: "prints the ensemble's dynamic configuration",
     options: {
       c: flag('prints only the version and the client addresses'),
-      w: flag('prints the next change'),
+      w: flag('sets a watch, and prints an event at the next change'),
       s: flag('also prints the stat'),
     },
     words: [0, 0],
@@ -90,12 +90,12 @@ export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   reconfig: {
     usage: RECONFIG_USAGE,
-    does: 'changes the members of the ensemble',
+    does: 'adds, changes or removes members of the ensemble',
     options: {
       s: flag('also prints the stat'),
-      v: valued('version', 'only if the configuration has this version, in hexadecimal'),
-      file: valued('path', 'replaces all members by the server lines of this file'),
-      members: valued('line,line', 'replaces all members by these server lines'),
+      v: valued('version', 'fails unless the configuration has this version, in hexadecimal'),
+      file: valued('path', 'replaces all members with the server lines in this file'),
+      members: valued('line,line', 'replaces all members with these server lines'),
       add: valued('line,line', 'adds or changes these members'),
       remove: valued('id,id', 'removes these members'),
     },

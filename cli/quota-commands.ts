@@ -67,12 +67,18 @@ async function setQuota({ words, values }: CommandArgs, world: World): Promise<Q
 export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
   setquota: {
     usage: '-n|-b|-N|-B val path',
-    does: 'limits the znodes or bytes of a subtree',
+    does: 'sets a quota on the number of znodes or bytes in a subtree',
     options: {
-      n: valued('count', 'servers log a warning above so many znodes'),
-      b: valued('bytes', 'servers log a warning above so many bytes'),
-      N: valued('count', 'servers refuse more znodes, with enforceQuota=true'),
-      B: valued('bytes', 'servers refuse more bytes, with enforceQuota=true'),
+      n: valued('count', 'soft limit: servers log a warning above this number of znodes'),
+      b: valued('bytes', 'soft limit: servers log a warning above this number of bytes'),
+      N: valued(
+        'count',
+        'hard limit: servers reject writes above this number of znodes, if enforceQuota=true',
+      ),
+      B: valued(
+        'bytes',
+        'hard limit: servers reject writes above this number of bytes, if enforceQuota=true',
+      ),
     },
     words: [1, 1],
     pathAt: 0,
@@ -83,7 +89,7 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
   },
   listquota: {
     usage: 'path',
-    does: 'prints the limits of a subtree, and what is used',
+    does: 'prints the quota of a subtree and its current usage',
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''] }, { zk, note }) => {
@@ -102,12 +108,12 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
   },
   delquota: {
     usage: '[-n|-b|-N|-B] path',
-    does: 'ends the limits of a subtree, or one of them',
+    does: 'removes the quota of a subtree, or one of its limits',
     options: {
-      n: flag('only the soft limit of znodes'),
-      b: flag('only the soft limit of bytes'),
-      N: flag('only the hard limit of znodes'),
-      B: flag('only the hard limit of bytes'),
+      n: flag('removes only the soft limit on znodes'),
+      b: flag('removes only the soft limit on bytes'),
+      N: flag('removes only the hard limit on znodes'),
+      B: flag('removes only the hard limit on bytes'),
     },
     words: [1, 1],
     pathAt: 0,

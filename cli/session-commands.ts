@@ -34,7 +34,7 @@ const REMOVED: Readonly<Record<WatchKind, string>> = {
 export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   addauth: {
     usage: 'scheme auth',
-    does: 'adds an identity to this session: addauth digest user:password',
+    does: 'adds credentials to this session, as in: addauth digest user:password',
     words: [1, 2],
     run: async ({ words: [scheme = '', auth = ''] }, { zk }) => {
       await zk.addAuth(scheme, auth)
@@ -53,7 +53,7 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   },
   getAcl: {
     usage: '[-s] path',
-    does: 'prints the ACL',
+    does: 'prints the ACL of a znode',
     options: { s: flag('also prints the stat') },
     words: [1, 1],
     pathAt: 0,
@@ -69,10 +69,10 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   },
   setAcl: {
     usage: '[-s] [-v version] [-R] path acl',
-    does: 'changes the ACL',
+    does: 'replaces the ACL of a znode',
     options: {
       s: flag('also prints the stat'),
-      v: valued('version', 'only if the ACL has this version'),
+      v: valued('version', 'fails unless the ACL has this version'),
       R: flag('also changes all descendants'),
     },
     words: [2, 2],
@@ -105,7 +105,9 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     usage:
       '[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is ' +
       'PERSISTENT_RECURSIVE',
-    does: 'prints every event at a path and below it',
+    does:
+      'sets a persistent watch, and prints every event for a znode and, by default, its ' +
+      'descendants',
     options: {
       m: choice(['PERSISTENT', 'PERSISTENT_RECURSIVE'], 'watches only the znode, or its subtree'),
     },
@@ -122,14 +124,14 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
   },
   removewatches: {
     usage: 'path [-c|-d|-p|-r|-a] [-l]',
-    does: 'ends the watches at a path: of its children, data, persistent, recursive, all',
+    does: "removes this session's watches from a znode",
     options: {
-      c: flag('watches of the children'),
-      d: flag('watches of the data'),
-      p: flag('persistent watches'),
-      r: flag('recursive watches'),
-      a: flag('all watches; the default'),
-      l: flag('also without a connection to a server'),
+      c: flag('removes only child watches'),
+      d: flag('removes only data watches'),
+      p: flag('removes only persistent watches'),
+      r: flag('removes only persistent recursive watches'),
+      a: flag('removes all watches, which is the default'),
+      l: flag('removes the watches locally even if there is no connection to a server'),
     },
     words: [1, 1],
     pathAt: 0,

@@ -102,8 +102,8 @@ export function confirmDelete(
 export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   tree: {
     usage: '[--depth levels] [path]',
-    does: 'draws a subtree',
-    options: { depth: valued('levels', 'draws at most this many levels') },
+    does: 'prints a subtree as a tree diagram',
+    options: { depth: valued('levels', 'prints at most this many levels') },
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
@@ -117,11 +117,11 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   find: {
     usage: '[--name pattern] [--data text] [--lost-acl] path',
-    does: 'lists znodes by name (* stands for any text) and by text in their data',
+    does: 'searches a subtree for znodes by name or by data',
     options: {
-      name: valued('pattern', 'only znodes with this name; * stands for any text'),
-      data: valued('text', 'only znodes whose data contains this text'),
-      'lost-acl': flag('only znodes that have lost their ACL; run this as the super user'),
+      name: valued('pattern', 'finds znodes with this name; * is a wildcard'),
+      data: valued('text', 'finds znodes whose data contains this text'),
+      'lost-acl': flag('finds znodes that have lost their ACL; run this as the super user'),
     },
     words: [1, 1],
     pathAt: 0,
@@ -131,7 +131,10 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   rm: {
     usage: '[--dry-run] [-f] path',
     does: 'deletes a znode and everything below it',
-    options: { 'dry-run': flag('only lists the znodes'), f: flag('does not ask for confirmation') },
+    options: {
+      'dry-run': flag('lists the znodes, without deleting them'),
+      f: flag('does not ask for confirmation'),
+    },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {

@@ -121,11 +121,14 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     does: 'creates a znode',
     options: {
       s: flag('appends a sequence number to the name'),
-      e: flag('ephemeral: deleted when this session ends'),
-      c: flag('container: deleted after its last child'),
-      t: valued('ttl', 'deleted after this many ms without changes or children'),
+      e: flag('creates an ephemeral znode, which is deleted when this session ends'),
+      c: flag('creates a container znode, which is deleted after its last child is gone'),
+      t: valued(
+        'ttl',
+        'creates a TTL znode, which is deleted after this many ms without changes or children',
+      ),
       p: flag('also creates missing parents'),
-      file: valued('file', 'reads the data from a file; - is the standard input'),
+      file: valued('file', 'reads the data from a file, or from standard input with -'),
     },
     words: [1, 3],
     pathAt: 0,
@@ -134,7 +137,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   delete: {
     usage: '[-v version] path',
     does: 'deletes a znode that has no children',
-    options: { v: valued('version', 'only if the znode has this version') },
+    options: { v: valued('version', 'fails unless the znode has this version') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, { zk, note }) => {
@@ -153,7 +156,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: 'path [-b batch size] [-f]',
     does: 'deletes a znode and everything below it',
     options: {
-      b: valued('size', 'znodes that one request deletes; default: 1000'),
+      b: valued('size', 'how many znodes each request deletes; default: 1000'),
       f: flag('does not ask for confirmation'),
     },
     words: [1, 1],
@@ -168,13 +171,13 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   get: {
     usage: '[-s] [-w] [-b] [-x] path [--raw]',
-    does: 'prints the data',
+    does: 'prints the data of a znode',
     options: {
       s: flag('also prints the stat'),
-      w: flag('prints the next change'),
-      b: flag('prints Base64'),
-      x: flag('prints a hex dump'),
-      raw: flag('prints exactly the bytes'),
+      w: flag('sets a watch, and prints an event at the next change'),
+      b: flag('prints the data as Base64'),
+      x: flag('prints the data as a hex dump'),
+      raw: flag('prints the exact bytes of the data, without a trailing newline'),
     },
     words: [1, 2],
     pathAt: 0,
@@ -188,12 +191,12 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   set: {
     usage: SET_USAGE,
-    does: 'changes the data',
+    does: 'replaces the data of a znode',
     options: {
       s: flag('also prints the stat'),
-      v: valued('version', 'only if the znode has this version'),
-      b: flag('the data is Base64'),
-      file: valued('file', 'reads the data from a file; - is the standard input'),
+      v: valued('version', 'fails unless the znode has this version'),
+      b: flag('decodes the data from Base64'),
+      file: valued('file', 'reads the data from a file, or from standard input with -'),
     },
     words: [1, 2],
     pathAt: 0,
@@ -207,10 +210,10 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   ls: {
     usage: '[-s] [-w] [-R] path',
-    does: 'lists the children',
+    does: 'lists the children of a znode',
     options: {
       s: flag('also prints the stat'),
-      w: flag('prints the next change'),
+      w: flag('sets a watch, and prints an event at the next change'),
       R: flag('lists all descendants'),
     },
     words: [1, 2],
@@ -235,7 +238,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   stat: {
     usage: '[-w] path',
     does: 'prints the stat of a znode',
-    options: { w: flag('prints the next change') },
+    options: { w: flag('sets a watch, and prints an event at the next change') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => {
@@ -248,7 +251,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   getAllChildrenNumber: {
     usage: 'path',
-    does: 'counts the znodes below this one',
+    does: 'counts all descendants of a znode',
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''] }, { zk }) => {
@@ -258,7 +261,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   getEphemerals: {
     usage: 'path',
-    does: "lists this session's ephemeral znodes, all or those whose paths begin so",
+    does: "lists this session's ephemeral znodes, optionally only those with a path prefix",
     words: [0, 1],
     pathAt: 0,
     run: async ({ words: [path = '/'] }, { zk }) => {
@@ -268,7 +271,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   },
   sync: {
     usage: 'path',
-    does: 'waits until this server has every earlier change',
+    does: 'waits until the connected server has caught up with the leader',
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''] }, { zk }) => {

@@ -10,7 +10,9 @@ export const PROGRAM: Form = {
   name: 'zk',
   usage:
     '[-server host:port,host:port/chroot] [-timeout ms] [-r] [-waitforconnection] [-client-configuration file] [--json] [command arguments]',
-  does: 'runs one command, or a shell without one; `help command` explains its options',
+  does:
+    'runs a command, or starts a shell if you give none; `help command` explains the options ' +
+    'of a command',
   options: START_OPTIONS,
 }
 
@@ -28,23 +30,29 @@ export type LocalName =
 export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
   cd: {
     usage: '[path]',
-    does: 'chooses the znode at which relative paths begin; - goes back',
+    does:
+      'changes the current znode, which relative paths start from; `cd -` returns to the ' +
+      'previous one',
     words: [0, 1],
   },
-  pwd: { usage: '', does: 'prints the znode that `cd` has chosen', words: [0, 0] },
-  close: { usage: '', does: 'ends the session', words: [0, 0] },
+  pwd: { usage: '', does: 'prints the path of the current znode', words: [0, 0] },
+  close: { usage: '', does: 'closes the session', words: [0, 0] },
   completion: {
     usage: 'bash|zsh',
-    does: 'prints the script with which that shell completes commands and options',
+    does: 'prints a tab completion script for bash or zsh',
     words: [1, 1],
   },
-  connect: { usage: 'host:port', does: 'begins another session', words: [0, 1] },
+  connect: { usage: 'host:port', does: 'closes the session and opens a new one', words: [0, 1] },
   help: {
     usage: '[command]',
     does: 'lists the commands, or explains the options of one',
     words: [0, 1],
   },
-  printwatches: { usage: 'on|off', does: 'whether events are printed', words: [0, 1] },
+  printwatches: {
+    usage: 'on|off',
+    does: 'turns the printing of watch events on or off',
+    words: [0, 1],
+  },
   version: { usage: '', does: 'prints the version', words: [0, 0] },
 }
 
@@ -53,9 +61,9 @@ const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
   ...COMMANDS,
   ...LOCAL,
   ...TOOLS,
-  history: { usage: '', does: 'lists the last commands', words: [0, 0] },
-  redo: { usage: 'cmdno', does: 'repeats one of them', words: [1, 1] },
-  quit: { usage: '', does: 'ends the shell', words: [0, 0] },
+  history: { usage: '', does: 'lists the most recent commands', words: [0, 0] },
+  redo: { usage: 'cmdno', does: 'runs a command from the history again', words: [1, 1] },
+  quit: { usage: '', does: 'exits the shell', words: [0, 0] },
 }
 
 export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()

@@ -19,7 +19,7 @@ test('help describes one command, without a connection', async () => {
     const { out, exitCode } = await typed('', [line])
     assert.match(
       out,
-      /^\tcp \[--dry-run\] .*\n\t\tcopies a subtree.*\n\n\t--dry-run +only lists/,
+      /^\tcp \[--dry-run\] .*\n\t\tcopies a subtree.*\n\n\t--dry-run +lists what/,
       line,
     )
     assert.equal(exitCode, 0)

@@ -46,11 +46,12 @@ export async function doubtAbout(
     await Promise.all(batch.map(compare))
     if (isProven) return undefined
   }
-  if (wrong !== undefined) return `Wrong password: the ACL of ${wrong} has another one for ${user}.`
+  if (wrong !== undefined)
+    return `Wrong password: the ACL of ${wrong} has a different password for ${user}.`
   if (denied !== undefined) {
-    return `Wrong password, or ${user} has no permissions here: this log-in cannot read ${denied} either.`
+    return `Wrong password, or ${user} has no permissions here: ${denied} is still unreadable after logging in.`
   }
-  return `The password cannot be checked, and may be wrong: servers accept any, and no ACL that was found depends on it.`
+  return `The password cannot be checked, and may be wrong. ZooKeeper accepts any password, and no ACL for this user was found.`
 }
 
 async function aclOf(zk: ZkClient, path: string): Promise<readonly AclEntry[] | 'denied' | 'gone'> {

@@ -133,7 +133,7 @@ export class PageSession {
     } catch (error) {
       void client.close()
       if (hasCode(error, 'sessionClosedRequireSaslAuth') && !login.isSasl) {
-        throw new Error('The members refuse this log-in. They may require SASL.', { cause: error })
+        throw new Error('The servers rejected this login. They may require SASL.', { cause: error })
       }
       if (!hasCode(error, 'authFailed', 'sessionClosedRequireSaslAuth')) throw error
       throw new Error('Wrong user or password.', { cause: error })

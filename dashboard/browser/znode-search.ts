@@ -77,8 +77,8 @@ export class ZnodeSearch {
     const progress = (): void => {
       this.#stop.signal.throwIfAborted()
       if (found.length >= FOUND_MAX)
-        throw new Error(`These are the first ${FOUND_MAX}: be more precise.`)
-      if (seen >= SEEN_MAX) throw new Error('There are too many znodes to look at all.')
+        throw new Error(`Showing the first ${FOUND_MAX} matches. Try a more specific search.`)
+      if (seen >= SEEN_MAX) throw new Error('The search stopped because there are too many znodes.')
       if (performance.now() - publishedAtMs < PUBLISH_MS) return
       publishedAtMs = performance.now()
       publish(true)

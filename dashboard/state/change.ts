@@ -16,7 +16,7 @@ export function changeOf(before: Past, after: Past): readonly DiffLine[] | strin
   if (before.version === null) return 'The znode was created again, without data.'
   return isSameBytes(before.data ?? EMPTY, after.data ?? EMPTY)
     ? 'A client wrote the same data again.'
-    : 'Only blanks and line breaks between the values of the JSON changed.'
+    : 'Only the whitespace in the JSON changed.'
 }
 
 function linesOf({ data }: Past): string {

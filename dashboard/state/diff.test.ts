@@ -25,7 +25,7 @@ test('a sentence says what changed if two values look the same', () => {
   const again = 'A client wrote the same data again.'
   equal(changeOf(value(0, long), value(1, long)), again)
   equal(changeOf(value(0, null), value(1, '')), again)
-  const spaced = 'Only blanks and line breaks between the values of the JSON changed.'
+  const spaced = 'Only the whitespace in the JSON changed.'
   equal(changeOf(value(0, long), value(1, long.replaceAll(',', ', '))), spaced)
   equal(changeOf(value(0, ''), value(null, null)), 'The znode was deleted. It had no data.')
   equal(changeOf(value(null, null), value(0, '')), 'The znode was created again, without data.')

@@ -58,15 +58,15 @@ const FAR_BEHIND = 1000
 const LITTLE_DISK_BYTES: number = 2 ** 30
 
 const OTHER_ADDRESS =
-  'The member may be busy. If its AdminServer has another address, set dashboard.members in zoo.cfg.'
+  'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.'
 
 /** The most serious problem, and what to do about it. */
 export function adviceOf(live: Live): Advice {
   const { link, members } = live
-  if (members.length === 0) return advice('busy', 'Waiting for the first report of this member.')
+  if (members.length === 0) return advice('busy', 'Waiting for data from this member.')
   if (link === 'lost') {
-    const action = 'What you see is its last report.'
-    return advice('warn', 'This member does not answer.', action)
+    const action = 'The data below is from its last report.'
+    return advice('warn', 'This member is not responding.', action)
   }
   return (
     twoEnsembles(members) ??
@@ -83,8 +83,8 @@ export function adviceOf(live: Live): Advice {
 export function twoEnsembles(members: readonly Member[]): Advice | undefined {
   const witness = members.find(({ split }) => split !== undefined)
   if (witness === undefined) return undefined
-  const action = `Member ${witness.id} says: ${shownText(witness.split ?? '')}.`
-  return advice('bad', 'There are two ensembles.', action)
+  const action = `Member ${witness.id} reports: ${shownText(witness.split ?? '')}.`
+  return advice('bad', 'Split brain: there are two ensembles.', action)
 }
 
 /** Members that give a reason of their own why they do not serve. */
@@ -108,30 +108,42 @@ export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   const up = voters - absent.length
   const waiting = waitingMembers(members).filter(({ isVoter }) => isVoter)
   if (up < needed) {
-    const counts = `${up} of ${voters} voters ${up === 1 ? 'answers' : 'answer'}, ${needed} are needed`
+    const counts = `${up} of ${voters} voters ${up === 1 ? 'is' : 'are'} responding, but ${needed} are needed`
     const isStopped = absent.every(({ role, isHung }) => role === 'down' && isHung !== true)
     const remedy = isStopped
       ? `Start ${named(absent, 'or')}.`
-      : `Look at ${named(absent, 'and')}: a process or machine hangs, or its disk or network.`
+      : `Check ${named(absent, 'and')} for a hung process, machine, disk or network.`
     return advice('bad', `No quorum: ${counts}.`, `Clients cannot write. ${remedy}`)
   }
   if (hasLeader) return undefined
   if (up - waiting.length < needed) {
-    const text = `No quorum: ${named(waiting, 'and')} ${waiting.length === 1 ? 'does' : 'do'} not join.`
-    return advice('bad', text, 'Clients cannot write. The members say why, and what to do.')
+    const text = `No quorum: ${named(waiting, 'and')} ${waiting.length === 1 ? 'refuses' : 'refuse'} to join.`
+    return advice(
+      'bad',
+      text,
+      'Clients cannot write. The messages from these members explain what to do.',
+    )
   }
   const last = samples.slice(-ELECTION_SAMPLES)
   const isLeaderless = ({ members }: Sample): boolean => members.length > 0 && !leaderOf(members)
   if (last.filter(isLeaderless).length < ELECTION_SAMPLES) return undefined
   const action = 'Clients cannot write. Read the logs, and check the ports between the members.'
-  return advice('bad', `No quorum: ${up} voters answer, but they have no leader.`, action)
+  return advice(
+    'bad',
+    `No quorum: ${up} voters are running, but they cannot elect a leader.`,
+    action,
+  )
 }
 
 function electing(members: readonly Member[]): Advice | undefined {
   if (leaderOf(members) !== undefined) return undefined
   const down = members.filter(({ isVoter, role }) => isVoter && role === 'down')
   const text = `${down.length === 0 ? 'The members' : `${downText(down)} The others`} are electing a leader.`
-  return advice('busy', text, 'Writes wait meanwhile. This usually takes less than a second.')
+  return advice(
+    'busy',
+    text,
+    'Writes are paused during the election, which usually takes less than a second.',
+  )
 }
 
 /** What members report about their disks and their memory. */
@@ -140,7 +152,7 @@ export function memberProblems(
 ): readonly { readonly title: string; readonly reason: string }[] {
   return members.flatMap(({ id, diskTrouble, memoryTrouble }) => {
     const problems = [
-      ['has trouble with its disk', diskTrouble],
+      ['has a disk problem', diskTrouble],
       ['is short of memory', memoryTrouble],
     ] as const
     return problems.flatMap(([what, reason]) => {
@@ -152,7 +164,7 @@ export function memberProblems(
 /** A member that waits for its disk looks for no leader, so this comes before its role. */
 function problemAdvice(members: readonly Member[]): Advice | undefined {
   const [first] = memberProblems(members)
-  return first && advice('warn', `${first.title}.`, 'Its reason is above.')
+  return first && advice('warn', `${first.title}.`, 'See the message above for details.')
 }
 
 function missing(members: readonly Member[]): Advice | undefined {
@@ -160,28 +172,34 @@ function missing(members: readonly Member[]): Advice | undefined {
   if (down.length > 0) {
     const text = downText(down)
     const { active, needed } = quorumOf(members)
-    const start = `Start ${down.length === 1 ? 'it' : 'them'}, or look at the log.`
+    const start = `Check the logs, and start ${down.length === 1 ? 'it' : 'them'} again.`
     if (!down.some(({ isVoter }) => isVoter)) return advice('warn', text, start)
     const isLast = active <= needed
-    const margin = isLast ? 'If one more voter goes, writes stop.' : 'Writes go on.'
+    const margin = isLast
+      ? 'If one more voter fails, the ensemble stops.'
+      : 'The ensemble still has a quorum.'
     return advice('warn', text, `${margin} ${start}`)
   }
   const [waiting] = waitingMembers(members)
   if (waiting !== undefined) {
-    return advice('warn', `Member ${waiting.id} is not ready.`, 'Its reason is above.')
+    return advice(
+      'warn',
+      `Member ${waiting.id} is not ready.`,
+      'See the message above for details.',
+    )
   }
   const unseen = members.find(({ refusal }) => refusal !== null)
   if (unseen !== undefined) {
     const reason = shownText(unseen.refusal ?? '')
-    return advice('warn', `Metrics of member ${unseen.id} are missing: ${reason}.`, OTHER_ADDRESS)
+    return advice('warn', `No metrics from member ${unseen.id}: ${reason}.`, OTHER_ADDRESS)
   }
   const looking = members.filter(({ role }) => role === 'looking')
   if (looking.length === 0) return silent(members)
-  const text = `${capital(named(looking, 'and'))} ${looking.length === 1 ? 'looks' : 'look'} for the leader.`
+  const text = `${capital(named(looking, 'and'))} ${looking.length === 1 ? 'is' : 'are'} looking for the leader.`
   return advice(
     'warn',
     text,
-    'If this lasts, check the quorum and election ports between the members.',
+    'If this continues, check the quorum and election ports between the members.',
   )
 }
 
@@ -192,9 +210,9 @@ function downText(down: readonly Member[]): string {
 function silent(members: readonly Member[]): Advice | undefined {
   const unknown = members.filter(({ role }) => role === 'unknown')
   if (unknown.length === 0) return undefined
-  const verb = unknown.length === 1 ? 'runs, but does' : 'run, but do'
+  const verb = unknown.length === 1 ? 'is running, but does' : 'are running, but do'
   const text = `${capital(named(unknown, 'and'))} ${verb} not report a role.`
-  return advice('warn', text, 'Switch on the AdminServer there, or allow the command srvr.')
+  return advice('warn', text, 'Enable the AdminServer there, or allow the four-letter word srvr.')
 }
 
 function slow({ members, samples }: Live): Advice | undefined {
@@ -207,29 +225,41 @@ function slow({ members, samples }: Live): Advice | undefined {
     return advice(
       'busy',
       text,
-      'This passes. If it does not, look at the disk and the network there.',
+      'This is usually temporary. If it continues, check the disk and the network.',
     )
   }
   const onFullDisk = members.find(isShortOfDisk)
   if (onFullDisk !== undefined) {
     const { id, disk } = onFullDisk
     const text = `The disk of ${nameOf(id)} is nearly full: ${shownFigure(disk.freeBytes, 'bytes')} left.`
-    return advice('warn', text, 'Free some space. When it runs out, this member refuses writes.')
+    return advice(
+      'warn',
+      text,
+      'Free some space. When the disk is full, this member rejects writes.',
+    )
   }
   for (const { id, memory } of members) {
     if (memory === undefined || memory.treeBytes < memory.treeMaxBytes * MEMORY_NEAR) continue
-    const text = `The tree takes ${shownShare(memory.treeBytes, memory.treeMaxBytes)} on ${nameOf(id)}.`
-    return advice('warn', text, 'At the limit, new data is refused. zk du shows what fills it.')
+    const text = `The znodes use ${shownShare(memory.treeBytes, memory.treeMaxBytes)} on ${nameOf(id)}.`
+    return advice(
+      'warn',
+      text,
+      'At the limit, new data is rejected. Run zk du to find the largest subtrees.',
+    )
   }
   for (const member of members) {
     const flushMs = recentFlushMs(member, samples)
     if (flushMs <= SLOW_FSYNC_MS) continue
     const text = `The disk of ${nameOf(member.id)} is slow: a flush takes ${shownFigure(flushMs, 'ms')}.`
-    return advice('warn', text, 'Each write waits for flushes. Give dataLogDir a disk of its own.')
+    return advice(
+      'warn',
+      text,
+      'Every write waits for a flush. Consider a dedicated disk for dataLogDir.',
+    )
   }
   const late = members.find(({ eventLoopMs }) => (eventLoopMs.p99 ?? 0) > SLOW_LOOP_MS)
   if (late === undefined) return undefined
-  const text = `${capital(nameOf(late.id))} is short of CPU: it answers ${shownFigure(late.eventLoopMs.p99, 'ms')} late.`
+  const text = `${capital(nameOf(late.id))} is short of CPU: requests are delayed by ${shownFigure(late.eventLoopMs.p99, 'ms')}.`
   return advice('warn', text, 'Give it more CPU, or move clients to other members.')
 }
 
@@ -250,17 +280,17 @@ function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
 function healthy(members: readonly Member[]): Advice {
   const { active, needed, voters } = quorumOf(members)
   if (voters === 1) {
-    const action = 'An ensemble of three goes on when one member is lost.'
-    return advice('good', 'The only voter runs.', action)
+    const action = 'To tolerate a failure, you need three voters.'
+    return advice('good', 'The only voter is running.', action)
   }
   const margin = active - needed
   const can =
     margin === 0
-      ? 'can lose none'
-      : `can lose ${margin} ${margin === 1 ? 'voter' : 'voters'} and go on`
+      ? 'cannot tolerate the failure of a voter'
+      : `can tolerate the failure of ${margin} ${margin === 1 ? 'voter' : 'voters'}`
   return advice(
     'good',
-    `All ${members.length} members run and are up to date.`,
+    `All ${members.length} members are running and in sync.`,
     `The ensemble ${can}.`,
   )
 }
@@ -271,7 +301,10 @@ function withImbalance(good: Advice, members: readonly Member[]): Advice {
     members.flatMap(({ id, connections }) => (connections === null ? [] : [{ id, connections }])),
   )
   if (text === undefined) return good
-  return { ...good, action: `${good.action} ${text} To move some, run zk rebalance.` }
+  return {
+    ...good,
+    action: `${good.action} ${text} To spread the clients evenly, run zk rebalance.`,
+  }
 }
 
 function advice(tone: Advice['tone'], text: string, action?: string): Advice {

@@ -75,30 +75,30 @@ test('the advice names the problem and the remedy', () => {
   const [one, two, three] = THREE as [Member, Member, Member]
   equal(
     said(one, two, three),
-    'good: All 3 members run and are up to date. The ensemble can lose 1 voter and go on.',
+    'good: All 3 members are running and in sync. The ensemble can tolerate the failure of 1 voter.',
   )
   equal(
     said(one, two, member(3, 'down')),
-    'warn: Member 3 is down. If one more voter goes, writes stop. Start it, or look at the log.',
+    'warn: Member 3 is down. If one more voter fails, the ensemble stops. Check the logs, and start it again.',
   )
   equal(
     said(member(1, 'looking'), member(2, 'down'), member(3, 'down')),
-    'bad: No quorum: 1 of 3 voters answers, 2 are needed. ' +
+    'bad: No quorum: 1 of 3 voters is responding, but 2 are needed. ' +
       'Clients cannot write. Start member 2 or 3.',
   )
   equal(
     said(member(1, 'looking'), member(2, 'looking'), member(3, 'down')),
     'busy: Member 3 is down. The others are electing a leader. ' +
-      'Writes wait meanwhile. This usually takes less than a second.',
+      'Writes are paused during the election, which usually takes less than a second.',
   )
   equal(
     said(one, two, member(3, 'following', { refusal: 'its AdminServer does not answer' })),
-    'warn: Metrics of member 3 are missing: its AdminServer does not answer. ' +
-      'The member may be busy. If its AdminServer has another address, set dashboard.members in zoo.cfg.',
+    'warn: No metrics from member 3: its AdminServer does not answer. ' +
+      'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.',
   )
   equal(
     said(one, two, member(3, 'looking', { refusal: 'disk\u001b[31m full' })),
-    'warn: Member 3 is not ready. Its reason is above.',
+    'warn: Member 3 is not ready. See the message above for details.',
   )
   equal(
     said(one, member(2, 'following', { fsyncMs: { p99: 250, recent: 250 } }), three).split('.')[0],
@@ -110,34 +110,34 @@ test('the advice names the problem and the remedy', () => {
   equal(
     said(one, member(2, 'following', { disk: { freeBytes: 9e7, sizeBytes: 8e9 } }), three),
     'warn: The disk of member 2 is nearly full: 86 MiB left. ' +
-      'Free some space. When it runs out, this member refuses writes.',
+      'Free some space. When the disk is full, this member rejects writes.',
   )
   equal(
     said(one, member(2, 'unknown'), three).split('.')[0],
-    'warn: Member 2 runs, but does not report a role',
+    'warn: Member 2 is running, but does not report a role',
   )
   equal(
     said(member(0, 'leading', { eventLoopMs: { p99: 900 } })).split('.')[0],
-    'warn: This server is short of CPU: it answers 900 ms late',
+    'warn: This server is short of CPU: requests are delayed by 900 ms',
   )
-  equal(adviceOf(lost(liveOf(THREE))).text, 'This member does not answer.')
+  equal(adviceOf(lost(liveOf(THREE))).text, 'This member is not responding.')
 })
 
 test('no quorum: voters hang, are silent, wait for a decision, or elect without end', () => {
   const said = (...members: readonly Member[]) => noQuorum(liveOf(members))?.text
   const hung = [2, 3].map(id => member(id, 'down', { isHung: true }))
-  const few = 'No quorum: 1 of 3 voters answers, 2 are needed.'
+  const few = 'No quorum: 1 of 3 voters is responding, but 2 are needed.'
   for (const role of ['leading', 'following', 'looking'] as const) {
     equal(said(member(1, role), ...hung), few)
   }
   equal(said(member(1, 'looking'), member(2, 'unknown'), member(3, 'unknown')), few)
   equal(said(member(1, 'leading'), member(2, 'unknown'), member(3, 'down')), undefined)
   const waiting = [1, 2].map(id => member(id, 'looking', { refusal: 'two histories' }))
-  equal(said(...waiting, member(3, 'looking')), 'No quorum: members 1 and 2 do not join.')
+  equal(said(...waiting, member(3, 'looking')), 'No quorum: members 1 and 2 refuse to join.')
   let live = liveOf([1, 2, 3].map(id => member(id, 'looking')))
   equal(noQuorum(live), undefined)
   for (let i = 0; i < 5; i++) live = sampled(live, i)
-  equal(noQuorum(live)?.text, 'No quorum: 3 voters answer, but they have no leader.')
+  equal(noQuorum(live)?.text, 'No quorum: 3 voters are running, but they cannot elect a leader.')
 })
 
 test('repeated events are folded, and elections stay', () => {
@@ -192,7 +192,7 @@ test('a split comes before all other advice', () => {
   const { tone, text, action } = adviceOf(liveOf(members))
   equal(
     `${tone}: ${text} ${action}`,
-    'bad: There are two ensembles. Member 1 says: both accept writes.',
+    'bad: Split brain: there are two ensembles. Member 1 reports: both accept writes.',
   )
 })
 

@@ -20,7 +20,7 @@ export function lockOutQuestion(
     ...(kept.some(({ perms }) => perms & Perms.admin) ? [] : ['change its ACL again']),
   ]
   if (losses.length === 0) return undefined
-  return `This ACL may lock you out: no entry is known to let you ${losses.join(' or ')}. Save it?`
+  return `This ACL may lock you out: none of its entries appears to let you ${losses.join(' or ')}. Save it?`
 }
 
 function matches({ scheme, id }: AclEntry, identities: readonly Identity[]): boolean {

@@ -16,7 +16,7 @@ import { Dialog, Fault } from './dialog.tsx'
 /** An example of an id, by scheme. */
 const SCHEMES: Readonly<Record<string, string>> = {
   world: 'anyone',
-  auth: 'the user of this log-in',
+  auth: 'the logged-in user',
   digest: 'user:hash',
   sasl: 'user',
   ip: '10.0.0.0/8',
@@ -25,7 +25,7 @@ const SCHEMES: Readonly<Record<string, string>> = {
 
 const FAULTS = {
   badVersion: 'Another client has changed this ACL. Open the dialog again to see it.',
-  noAuth: 'You may not change this ACL. Log in as a user with the permission admin.',
+  noAuth: 'You are not allowed to change this ACL. Log in as a user with admin permission.',
   invalidAcl:
     'The server rejected this ACL. Check the format of each id. The auth scheme needs a login, and the sasl and x509 schemes need their authProvider on every server.',
 } as const
@@ -99,7 +99,9 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
         </button>
       </p>
       {acl.length > 0 && !hasAdmin && (
-        <p class="fault">Without the permission admin, only a super user can change it again.</p>
+        <p class="fault">
+          No entry has admin permission, so only a super user can change this ACL again.
+        </p>
       )}
       <p class="hint">Children keep their own ACLs.</p>
     </Dialog>

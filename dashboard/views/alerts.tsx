@@ -28,7 +28,7 @@ export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
       )}
       {waitingMembers(live.members).map(({ id, refusal }) => (
         <details key={id} class={`alert ${advice === undefined ? 'warn' : 'bad'}`} open>
-          <summary>{capital(nameOf(id))} says why it does not serve</summary>
+          <summary>{capital(nameOf(id))} is not serving clients</summary>
           <pre>{shownText(refusal ?? '')}</pre>
         </details>
       ))}
@@ -41,8 +41,9 @@ export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
         .filter(({ setAside = [] }) => setAside.length > 0)
         .map(({ id, setAside = [] }) => (
           <section key={id} class="alert warn" role="status">
-            <strong>{capital(nameOf(id))} has set data aside.</strong> It may hold writes that the
-            ensemble lacks. Check it, then remove it to end this warning.
+            <strong>{capital(nameOf(id))} has set data aside.</strong> This data may contain writes
+            that the ensemble doesn't have. Check it, and then delete the directory to clear this
+            warning.
             <pre>{setAside.map(shownName).join('\n')}</pre>
           </section>
         ))}

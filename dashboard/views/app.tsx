@@ -74,7 +74,7 @@ export function App({ link, session }: AppProps): JSX.Element {
 }
 
 const NO_LINK =
-  'No data: the page cannot open its WebSocket. A proxy must pass on the headers Upgrade and Host.'
+  'No data: the page cannot open its WebSocket. If you use a proxy, it must forward the Upgrade and Host headers.'
 
 interface Routing {
   readonly route: Route
@@ -130,14 +130,14 @@ function FallbackLinks({ live }: { readonly live: Live }): JSX.Element {
   const others = fallbackMembers(live)
   return (
     <p class="notice" role="status">
-      {capital(nameOf(live.self ?? 0))} does not answer. The page tries again
+      {capital(nameOf(live.self ?? 0))} is not responding. The dashboard will retry
       {others.map((member, i) => (
         <span key={member.id}>
-          {i === 0 ? ', then goes to another member: ' : ', '}
+          {i === 0 ? ', and then switch to another member: ' : ', '}
           <a href={addressAt(member, location.hash)}>member {member.id}</a>
         </span>
       ))}
-      . If this lasts, <a href="./">load it anew</a>.
+      . If this continues, <a href="./">reload the page</a>.
     </p>
   )
 }
@@ -153,8 +153,8 @@ function Moved({
   if (movedFrom === undefined || live.self === undefined) return null
   return (
     <p class="notice" role="status">
-      Member {movedFrom} did not answer any more. This page now comes from member {live.self}; log
-      in again where znodes need it. <a href={hashOf(view, path)}>Got it</a>
+      Member {movedFrom} stopped responding, so the dashboard has switched to member {live.self}.
+      You may need to log in again. <a href={hashOf(view, path)}>Got it</a>
     </p>
   )
 }

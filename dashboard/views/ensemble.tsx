@@ -22,7 +22,7 @@ const ROLES: Readonly<Record<Role, string>> = {
   observing: 'Observer',
   looking: 'Looking',
   down: 'Down',
-  unknown: 'Silent',
+  unknown: 'Unknown role',
 }
 
 export function EnsembleView({ live }: { readonly live: Live }): JSX.Element {
@@ -93,12 +93,12 @@ function Picture({ live: { members, self } }: { readonly live: Live }): JSX.Elem
 
 /** Style and label of the line between a member and the leader. */
 function linkOf(member: Member, members: readonly Member[]): readonly [string, string] {
-  if (member.role === 'down') return ['broken', 'no link']
+  if (member.role === 'down') return ['broken', 'disconnected']
   if (member.role === 'unknown') return ['behind', 'no report']
   if (member.role === 'looking' || leaderOf(members) === undefined) return ['broken', 'looking']
   const lag = lagOf(member, members)
   if (!member.isSynced) return ['behind', 'syncing']
-  if (lag === undefined) return ['close', 'linked']
+  if (lag === undefined) return ['close', 'connected']
   return lag === 0 ? ['close', 'in sync'] : ['behind', `${lag.toLocaleString('en')} behind`]
 }
 
@@ -109,7 +109,7 @@ interface CardProps {
 
 function MemberCard({ member, isSelf }: CardProps): JSX.Element {
   const { id, role, address, admin, isVoter } = member
-  const title = member.isHung === true ? 'Hangs' : ROLES[role]
+  const title = member.isHung === true ? 'Not responding' : ROLES[role]
   return (
     <article class={`member ${role}`} aria-label={capital(nameOf(id))}>
       <h2>
@@ -123,10 +123,10 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
       )}
       {role !== 'down' && <Figures member={member} />}
       {member.memory && <MemoryMeters memory={member.memory} />}
-      {isSelf && <p class="whose">serves this page</p>}
+      {isSelf && <p class="whose">Serves this dashboard</p>}
       {!isSelf && role !== 'down' && /^https?:/.test(admin ?? '') && (
         <p class="whose">
-          <a href={addressAt(member, location.hash)}>Open its page</a>
+          <a href={addressAt(member, location.hash)}>Open its dashboard</a>
         </p>
       )}
     </article>
@@ -150,7 +150,7 @@ function Figures({ member }: { readonly member: Member }): JSX.Element {
       )}
       <dt>Latency, p99</dt>
       <dd title="99 % of requests are faster">{shownFigure(member.latencyMs.p99, 'ms')}</dd>
-      <dt>Up</dt>
+      <dt>Uptime</dt>
       <dd>{shownDuration(member.uptimeMs)}</dd>
     </dl>
   )
@@ -163,13 +163,13 @@ function MemoryMeters({ memory }: { readonly memory: Memory }): JSX.Element {
       <p>
         Memory limit <span>{shownFigure(memory.limitBytes, 'bytes')}</span>
       </p>
-      <label title="At the tree's limit, the member refuses new data">
-        Tree <span>{shownShare(treeBytes, treeMaxBytes)}</span>
+      <label title="When the znodes reach this limit, the member rejects new data">
+        Znodes <span>{shownShare(treeBytes, treeMaxBytes)}</span>
         <meter value={treeBytes / treeMaxBytes} high={MEMORY_NEAR} />
       </label>
       {/* Clients may use what the tree leaves free, so a second limit would not add up. */}
       {clientsBytes !== null && clientsMaxBytes !== null && (
-        <label title="Connections, watches and buffers use the memory that the tree leaves free">
+        <label title="Connections, watches and buffers can use any memory that the znodes leave free">
           Used by clients <span>{shownFigure(clientsBytes, 'bytes')}</span>
           <meter value={clientsBytes / clientsMaxBytes} high={MEMORY_NEAR} />
         </label>

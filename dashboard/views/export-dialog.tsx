@@ -57,7 +57,7 @@ export function ExportDialog({ zk, path, onClose }: ExportProps): JSX.Element {
             : `${shownFigure(file.size, 'bytes')} with data and ACLs, for zk import.`}
         </p>
       )}
-      {notes.length > 0 && <p class="fault">The file is not complete:</p>}
+      {notes.length > 0 && <p class="fault">The export is incomplete:</p>}
       <ul class="paths">
         {notes.slice(0, NOTES_MAX).map(note => (
           <li key={note}>{shownName(note)}</li>

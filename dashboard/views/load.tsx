@@ -26,7 +26,7 @@ export function LoadView({ live }: { readonly live: Live }): JSX.Element {
     <section class="load">
       <h1>{metric.name}</h1>
       {members.every(member => metric.of(member) === null) && (
-        <p class="gap">No data: no member reports this figure now.</p>
+        <p class="gap">No data: no member is currently reporting this metric.</p>
       )}
       <Chart ids={ids} metric={metric} samples={samples} />
       <div class="scroll">

@@ -35,8 +35,8 @@ export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element
       onClose={onClose}
     >
       <p class="hint">
-        A user of ZooKeeper. The ACL of each znode says what this user may do. It lasts until you
-        log out or close the page.
+        Log in as a ZooKeeper user. The ACL of each znode determines what this user may do. You stay
+        logged in until you log out or close the page.
       </p>
       <label>
         User
@@ -62,7 +62,7 @@ export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element
           checked={isSasl}
           onChange={event => setSasl(event.currentTarget.checked)}
         />
-        With SASL, for ACLs like sasl:{user || 'name'}
+        Use SASL, for ACLs like sasl:{user || 'name'}
       </label>
       {isDoubted && (
         <label class="check">

@@ -41,7 +41,7 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
       />
       <Pages
         title="Watches"
-        label="Znode, with those below"
+        label="Znode or subtree"
         text={path}
         onText={setPath}
         heads={['Path', 'Session', 'Member', 'Of']}
@@ -94,17 +94,17 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
       </header>
       {!props.isLive && (
         <p class="gap">
-          {answer === undefined ? 'No data' : 'Outdated'}: this member does not answer.
+          {answer === undefined ? 'No data' : 'Outdated'}: this member is not responding.
         </p>
       )}
       {missing.map(({ member, reason }) => (
         <p key={member} class="gap">
-          No data of member {member}: {shownName(reason)}.
+          No data from member {member}: {shownName(reason)}.
         </p>
       ))}
       {unconnected > 0 && (
         <p class="hint">
-          Without a connection, and not listed: {unconnected.toLocaleString('en')}.
+          Disconnected sessions, which are not listed: {unconnected.toLocaleString('en')}.
         </p>
       )}
       <div class="scroll">
@@ -131,7 +131,7 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
       </div>
       {answer !== undefined && total + unconnected === 0 && (
         <p class="hint">
-          {text === '' ? 'There are none' : 'None matches'}
+          {text === '' ? 'There are none' : 'No matches'}
           {missing.length > 0 ? ' on the other members.' : '.'}
         </p>
       )}

@@ -32,12 +32,12 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
     <>
       {!isLive && (
         <p class="gap">
-          {top === undefined ? 'No data' : 'Outdated'}: this member does not answer.
+          {top === undefined ? 'No data' : 'Outdated'}: this member is not responding.
         </p>
       )}
       {top?.missing.map(({ member, reason }) => (
         <p key={member} class="gap">
-          No data of member {member}: {shownName(reason)}.
+          No data from member {member}: {shownName(reason)}.
         </p>
       ))}
       <Ranking

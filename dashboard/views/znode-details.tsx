@@ -29,7 +29,7 @@ export interface DetailsProps {
   readonly onSelect: (path: string) => void
 }
 
-const REFUSED = 'Its ACL does not let you read it. Log in as a user who may.'
+const REFUSED = 'This znode’s ACL does not let you read it. Log in as a user with read permission.'
 
 type Doing = 'edit' | 'create' | 'delete' | 'acl' | 'export' | undefined
 
@@ -74,7 +74,9 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
           <ZnodeHistory past={past} />
           <ZnodeStat stat={shown.znode.stat} acl={shown.acl} link={link} />
           {!isWritable && (
-            <p class="hint">This page only reads. dashboard.writable=true lets it change znodes.</p>
+            <p class="hint">
+              The dashboard is read-only. Set dashboard.writable=true to allow changes.
+            </p>
           )}
         </>
       )}

@@ -21,9 +21,9 @@ export interface ChangeProps {
 
 const KINDS: readonly (readonly [string, CreateOptions])[] = [
   ['Persistent', {}],
-  ['Persistent, with a number', { sequential: true }],
-  ['Container: goes after its last child', { mode: 'container' }],
-  ['Ephemeral: goes with this page', { mode: 'ephemeral' }],
+  ['Persistent, sequential', { sequential: true }],
+  ['Container: deleted after its last child is gone', { mode: 'container' }],
+  ['Ephemeral: deleted when you close this page', { mode: 'ephemeral' }],
 ]
 
 export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.Element {
@@ -79,7 +79,7 @@ export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.El
           checked={isOwn}
           onChange={event => setOwn(event.currentTarget.checked)}
         />
-        Only the user of this log-in may use it
+        Allow access only to the logged-in user
       </label>
     </Dialog>
   )
@@ -130,7 +130,7 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
   }, [zk])
   return (
     <Dialog
-      title={`Delete ${tops.length === 1 ? shownName(first) : 'all that was found'}`}
+      title={`Delete ${tops.length === 1 ? shownName(first) : 'all search results'}`}
       action={count > 1 ? `Delete ${count.toLocaleString('en')} znodes` : 'Delete'}
       isDangerous
       isReady={preview !== undefined}
@@ -138,7 +138,7 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
         const now = await previewOf(zk, tops)
         if (now.count !== count) {
           setPreview(now)
-          throw new Error('Other clients changed this subtree. Look at the list again.')
+          throw new Error('Other clients changed this subtree. Check the list again.')
         }
         for (const top of tops) await unlessGone(deleteSubtree({ zk }, top))
         onDone()
@@ -146,7 +146,10 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
       onClose={onClose}
     >
       <p>
-        {fault ?? (preview === undefined ? 'Looking what is below it…' : 'This goes for good:')}
+        {fault ??
+          (preview === undefined
+            ? 'Listing the subtree…'
+            : 'These znodes will be deleted permanently:')}
       </p>
       <ul class="paths">
         {paths.map(each => (

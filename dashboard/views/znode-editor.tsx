@@ -47,7 +47,7 @@ export function ZnodeEditor({ zk, path, latest, onClose }: EditorProps): JSX.Ele
         value={draft.text}
         onInput={event => setDraft({ ...draft, text: event.currentTarget.value })}
       />
-      {bytes === undefined && <p class="fault">These are no pairs of hex digits.</p>}
+      {bytes === undefined && <p class="fault">Enter the data as pairs of hex digits.</p>}
       {isOld && !isBusy && (
         <p class="notice" role="status">
           Another client has changed this znode since you began to edit it.{' '}

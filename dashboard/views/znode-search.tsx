@@ -27,7 +27,7 @@ export function SearchResults(props: SearchProps): JSX.Element {
       <p role="status">
         {found.length.toLocaleString('en')} found in {seen.toLocaleString('en')} znodes
         {isRunning ? '…' : '.'}
-        {hidden > 0 && ` ${hidden.toLocaleString('en')} may not be read.`}
+        {hidden > 0 && ` ${hidden.toLocaleString('en')} skipped for lack of permission.`}
       </p>
       {fault !== undefined && <p class="hint">{shownName(fault)}</p>}
       <p class="buttons">
@@ -42,7 +42,7 @@ export function SearchResults(props: SearchProps): JSX.Element {
         )}
         {isWritable && !isRunning && tops.length > 0 && (
           <button type="button" class="danger" onClick={() => setDeleting(true)}>
-            Delete all found
+            Delete all results
           </button>
         )}
       </p>

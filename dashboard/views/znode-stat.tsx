@@ -52,7 +52,7 @@ export function ZnodeStat({ stat, acl, link }: StatProps): JSX.Element {
 }
 
 function Moment({ ms, zxid }: { readonly ms: number; readonly zxid: bigint }): JSX.Element {
-  const text = ms === 0 ? 'at the beginning' : new Date(ms).toLocaleString()
+  const text = ms === 0 ? 'when the ensemble was created' : new Date(ms).toLocaleString()
   return (
     <>
       {text} <code>{hex(zxid)}</code>

@@ -135,6 +135,6 @@ function gapOf(state: SessionState, hasRows: boolean): string | undefined {
   if (state === 'connected') return undefined
   if (state === 'read-only') return 'This member is read-only. Its znodes may be outdated.'
   return hasRows
-    ? 'This member serves no clients now. The znodes below may be outdated.'
+    ? 'This member is not serving clients right now. The znodes below may be outdated.'
     : 'No data: waiting for a session with this member.'
 }

@@ -4,18 +4,30 @@ import { flag, valued } from '../../options.ts'
 import type { Tool } from '../tool.ts'
 
 const HISTORY = {
-  from: valued('archive|dataDir', 'the source of the past; default: ZK_ARCHIVE'),
-  logs: valued('dataLogDir', 'the logs, if they are not in the data directory'),
+  from: valued(
+    'archive|dataDir',
+    'the backup archive or data directory to read; default: ZK_ARCHIVE',
+  ),
+  logs: valued(
+    'dataLogDir',
+    'the directory of the transaction logs, if it is separate from the data directory',
+  ),
   timeline: valued('name', 'uses this timeline of the archive'),
 } as const
 const FROM = '[--from archive|dataDir] [--logs dataLogDir] [--timeline name]'
 const MOMENT = {
-  at: valued('time|zxid', 'the state at this time, so long ago (15m), or after this transaction'),
+  at: valued(
+    'time|zxid',
+    'the point in time: a timestamp, an age such as 15m, or the last zxid to include',
+  ),
   to: valued('time|zxid', 'the same as --at'),
-  before: valued('time|zxid', 'the state just before this time or transaction'),
+  before: valued('time|zxid', 'uses the data as it was just before this time or zxid'),
 } as const
 const WAIT = {
-  wait: valued('duration', 'how long to wait for an archive that is behind; default: 30s'),
+  wait: valued(
+    'duration',
+    'how long to wait for the backups to reach that point in time; default: 30s',
+  ),
 } as const
 const AT = '--at time|zxid | --before time|zxid'
 
@@ -23,58 +35,72 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   archive: {
     usage:
       '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] [--take-over timeline] s3://bucket/path|folder zoo.cfg|host:port,host:port',
-    does: 'backs an ensemble up continuously, until it is stopped; takes quorum ports',
+    does: 'backs up an ensemble continuously until you stop it; pass its zoo.cfg or its quorum ports',
     options: {
-      schedule: valued('cron', 'when full copies are taken, in UTC; default: daily'),
-      retention: valued('duration', 'how long each moment stays restorable; default: 7d'),
-      interval: valued('duration', 'how long a transaction waits for its upload; default: 5s'),
-      buffer: valued('MiB', 'transactions that may wait in memory; default: 64'),
-      listen: valued('host:port', 'serves status and metrics there'),
-      'take-over': valued('timeline', 'takes the archive from the ensemble of this timeline'),
+      schedule: valued('cron', 'the cron schedule for full copies, in UTC; default: daily'),
+      retention: valued('duration', 'how far back you can restore; default: 7d'),
+      interval: valued('duration', 'how often new transactions are uploaded; default: 5s'),
+      buffer: valued(
+        'MiB',
+        'the memory for transactions that are waiting to be uploaded; default: 64',
+      ),
+      listen: valued('host:port', 'serves the status and metrics on this address'),
+      'take-over': valued(
+        'timeline',
+        'takes over an archive from the ensemble that wrote this timeline',
+      ),
     },
     words: [2, 2],
     run: async (given, world) => await (await import('./archive-command.ts')).archive(given, world),
   },
   backups: {
     usage: '[--verify] [--max-age duration] [--timeline name] [archive]',
-    does: 'shows which moments an archive can restore; --verify restores every chain',
+    does: 'lists the periods that you can restore from an archive, and checks the latest backup',
     options: {
-      verify: flag('restores every chain in memory'),
-      'max-age': valued('duration', 'fails if the newest state is older'),
+      verify: flag('test-restores every backup in memory'),
+      'max-age': valued('duration', 'fails if the latest backup is older than this'),
       timeline: valued('name', 'uses this timeline of the archive'),
-      from: valued('archive', 'instead of the argument; default: ZK_ARCHIVE'),
+      from: valued('archive', 'another way to name the archive; default: ZK_ARCHIVE'),
     },
     words: [0, 1],
     run: async given => await (await import('./backups-command.ts')).backups(given),
   },
   restore: {
     usage: `[${AT} | --snapshot name] [--timeline name] [--logs dataLogDir] [--keep-sessions] [--myid id] [--or-empty] [--if-missing] [--report file] archive|dataDir|snapshot newDataDir`,
-    does: 'writes the data directory of a new ensemble, with the newest state or an earlier one',
+    does:
+      'restores a backup into the data directory of a new ensemble, by default to the latest ' +
+      'state',
     options: {
       ...MOMENT,
-      snapshot: valued('name', 'restores this snapshot of a bucket'),
+      snapshot: valued('name', 'restores the snapshot file with this name from a bucket'),
       timeline: valued('name', 'uses this timeline of the archive'),
-      logs: valued('dataLogDir', 'the logs, if they are not in the data directory'),
-      'keep-sessions': flag('sessions continue until they expire'),
+      logs: valued(
+        'dataLogDir',
+        'the directory of the transaction logs, if it is separate from the data directory',
+      ),
+      'keep-sessions': flag('keeps the client sessions in the backup until they expire'),
       myid: valued('id', 'also writes the file myid'),
-      'or-empty': flag('an archive without a backup gives an empty tree'),
-      'if-missing': flag('succeeds if an earlier restore has written the directory'),
-      report: valued('file', 'writes zxid, time and digest as JSON'),
+      'or-empty': flag('writes an empty data directory if the archive has no backup'),
+      'if-missing': flag('does nothing if the directory already holds restored data'),
+      report: valued(
+        'file',
+        'writes the zxid, time and digest of the restored data to this file, as JSON',
+      ),
     },
     words: [2, 2],
     run: async (given, world) => await (await import('./restore-command.ts')).restore(given, world),
   },
   blame: {
     usage: `[--exact] [--since time|zxid] [--to time|zxid] [--audit file,file] ${FROM} path`,
-    does: 'lists each change of a subtree with time, zxid, session and client; --exact of the znode only',
+    does: 'lists the changes to a subtree, with the time, zxid, session and client of each',
     options: {
       ...HISTORY,
-      exact: flag('only this znode, not its subtree'),
-      since: valued('time|zxid', 'only changes from this moment on'),
-      to: valued('time|zxid', 'only changes up to this moment'),
+      exact: flag('lists only changes to this znode, not to its descendants'),
+      since: valued('time|zxid', 'lists only changes from this point on'),
+      to: valued('time|zxid', 'lists only changes up to this point'),
       at: valued('time|zxid', 'the same as --to'),
-      before: valued('time|zxid', 'only changes before this moment'),
-      audit: valued('file,file', 'audit logs, which name the clients'),
+      before: valued('time|zxid', 'lists only changes before this point'),
+      audit: valued('file,file', "the members' audit logs, which identify the clients"),
     },
     words: [1, 1],
     pathAt: 0,
@@ -82,21 +108,23 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   },
   undo: {
     usage: `[${AT}] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] [--restart-counters] ${FROM} path`,
-    does: 'brings a subtree back as it was then, or before it was deleted; later changes stay unless --overwrite or --prune',
+    does:
+      'restores a subtree from the backups, by default to just before it was deleted; later ' +
+      'changes are kept',
     options: {
       ...HISTORY,
       ...MOMENT,
       ...WAIT,
       overwrite: flag('also reverts znodes that were changed since'),
       prune: flag('also deletes znodes that were created since'),
-      'dry-run': flag('only lists what would change'),
-      yes: flag('does not ask'),
+      'dry-run': flag('lists what would change, without changing anything'),
+      yes: flag('does not ask for confirmation'),
       counters: valued(
         'steps',
-        'raises a sequence counter by at most this number; default: 10 million',
+        'the most that a sequence counter may be advanced; default: 10 million',
       ),
       'restart-counters': flag(
-        'continues even if a counter beyond that limit breaks the order of a queue',
+        'continues if a counter exceeds --counters, even though that can reorder a queue',
       ),
     },
     words: [1, 1],
@@ -110,15 +138,15 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
 export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {
     usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw]`,
-    does: 'prints the data that the znode had then',
+    does: 'prints the data that a znode had at an earlier time, from the backups',
     options: {
       ...HISTORY,
       ...MOMENT,
       ...WAIT,
       s: flag('also prints the stat'),
-      b: flag('prints Base64'),
-      x: flag('prints a hex dump'),
-      raw: flag('prints exactly the bytes'),
+      b: flag('prints the data as Base64'),
+      x: flag('prints the data as a hex dump'),
+      raw: flag('prints the exact bytes of the data, without a trailing newline'),
     },
     words: [1, 1],
     pathAt: 0,
@@ -126,7 +154,7 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   },
   export: {
     usage: `${AT} ${FROM} path [file]`,
-    does: 'writes the subtree as it was then',
+    does: 'exports a subtree as it was at an earlier time, from the backups',
     options: { ...HISTORY, ...MOMENT, ...WAIT },
     words: [1, 2],
     pathAt: 0,

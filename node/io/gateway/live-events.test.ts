@@ -43,9 +43,9 @@ test('a new epoch tells who leads, and whether there was an election', () => {
     return [...ensembleEvents(FAKE_QUORUM, { ...FAKE_QUORUM, ...after }, 1)].map(({ text }) => text)
   }
   // The same leader may be elected again.
-  deepEqual(texts({ epoch: 7 }), ['member 1 was elected and leads'])
+  deepEqual(texts({ epoch: 7 }), ['member 1 was elected leader'])
   deepEqual(texts({ epoch: 7, leaderId: 4, isAppointed: true }), [
-    'the lead was handed over to member 4',
+    'leadership was handed over to member 4',
   ])
   deepEqual(texts({}), [])
 })
@@ -63,9 +63,9 @@ test('changes of the configuration become events', () => {
     ),
     [
       'reconfig: member 2 was removed',
-      'reconfig: member 3 observes from now on',
-      'reconfig: member 4 has other addresses',
-      'reconfig: member 5 was added and observes',
+      'reconfig: member 3 became an observer',
+      'reconfig: member 4 changed its addresses',
+      'reconfig: member 5 was added as an observer',
     ],
   )
 })

@@ -3,10 +3,10 @@ import type { EventKind, LiveEvent, Member, Role } from '../../../lib/wire/live.
 import type { MemberView, QuorumView } from '../../admin/view.ts'
 
 const ROLE_TEXTS: Readonly<Record<Exclude<Role, 'leading' | 'down'>, string>> = {
-  following: 'follows',
-  observing: 'observes',
-  looking: 'looks for a leader',
-  unknown: 'does not report its role',
+  following: 'is now a follower',
+  observing: 'is now an observer',
+  looking: 'started looking for a leader',
+  unknown: 'stopped reporting its role',
 }
 
 /** Events for the differences between two states of a member, except who leads. */
@@ -16,10 +16,10 @@ export function* eventsBetween(before: Member, after: Member, atMs: number): Gen
   const isLearner = role === 'following' || role === 'observing'
   const hasSynced = isLearner && after.isSynced && !before.isSynced
   if (role === 'down') {
-    if (before.role !== 'down') yield event('down', `member ${member} does not answer`)
+    if (before.role !== 'down') yield event('down', `member ${member} stopped responding`)
   } else {
-    if (before.role === 'down') yield event('up', `member ${member} is back`)
-    if (hasSynced) yield event('sync', `member ${member} has all data`)
+    if (before.role === 'down') yield event('up', `member ${member} is responding again`)
+    if (hasSynced) yield event('sync', `member ${member} is in sync with the leader`)
     else if (before.role !== role && before.role !== 'down' && role !== 'leading') {
       yield event('role', `member ${member} ${ROLE_TEXTS[role]}`)
     }
@@ -48,8 +48,8 @@ export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Gene
   const { epoch, leaderId: member, isAppointed } = after
   if (member !== undefined && epoch !== before.epoch) {
     const text = isAppointed
-      ? `the lead was handed over to member ${member}`
-      : `member ${member} was elected and leads`
+      ? `leadership was handed over to member ${member}`
+      : `member ${member} was elected leader`
     yield { atMs, member, kind: isAppointed ? 'handover' : 'election', text }
   }
   yield* changesBetween(before.members, after.members, atMs)
@@ -83,10 +83,10 @@ function* changesBetween(
   for (const member of after) {
     const { id, isParticipant } = member
     const old = before.find(each => each.id === id)
-    const does = isParticipant ? 'votes' : 'observes'
-    if (old === undefined) yield event(id, `was added and ${does}`)
-    else if (old.isParticipant !== isParticipant) yield event(id, `${does} from now on`)
-    else if (addressesOf(old) !== addressesOf(member)) yield event(id, 'has other addresses')
+    const role = isParticipant ? 'a voter' : 'an observer'
+    if (old === undefined) yield event(id, `was added as ${role}`)
+    else if (old.isParticipant !== isParticipant) yield event(id, `became ${role}`)
+    else if (addressesOf(old) !== addressesOf(member)) yield event(id, 'changed its addresses')
   }
 }
 

@@ -107,14 +107,14 @@ test('a change in the ensemble is reported at once, and kept for the next page',
   const [state] = messages()
   deepEqual(state?.type === 'state' && state.events.map(({ text }) => text), [
     `member 1 started and became the leader in epoch ${FAKE_QUORUM.epoch}`,
-    'member 4 was elected and leads',
+    'member 4 was elected leader',
   ])
   change({ phase: 'election', leaderId: undefined })
   equal(calls(), 2)
   change({ phase: 'broadcast', epoch: 8, leaderId: 1 })
   deepEqual(
     messages().flatMap(message => (message.type === 'event' ? message.event.text : [])),
-    ['member 1 was elected and leads'],
+    ['member 1 was elected leader'],
   )
 })
 

@@ -9,14 +9,12 @@ import { typed } from '../../../cli/io/testing/run.ts'
 import { connect, digestAcl, Perms, type ZkClient } from '../../../client/io/index.ts'
 import { member as fakeMember } from '../../../dashboard/testing/members.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import { isUpdating } from '../../../tools/transcript.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { SmallDisks } from '../faults/disks.ts'
 import { checkDiskSupport } from '../faults/small-disk.ts'
 import { pause, until } from '../harness/wait.ts'
 import { startProxy } from './proxy.ts'
 import { Scene } from './scene.ts'
-import { takeScreenshot } from './screenshot.ts'
 
 const HOSTILE = '<img src=x onerror=alert(1)>'
 const noDisks = checkDiskSupport()
@@ -33,7 +31,7 @@ void describe('the dashboard in a browser', () => {
   /** Ignores warnings about slow disks, because the machine may be busy. */
   const allRun = async (): Promise<void> => {
     await page.getByText('3 of 3 voters active').waitFor()
-    // A string would also match "Hangs (observer)".
+    // A string would also match "Not responding (observer)".
     await page
       .getByRole('article', { name: 'Member 4' })
       .getByText(/Observer/)
@@ -69,9 +67,8 @@ void describe('the dashboard in a browser', () => {
     const url = `${scene.urlOf(leader)}/commands/hand_over?to=${next.id}`
     const headers = { Authorization: 'digest ann:secret' }
     equal((await fetch(url, { method: 'POST', headers })).status, 200)
-    await page.getByText(`the lead was handed over to member ${next.id}`).waitFor()
+    await page.getByText(`leadership was handed over to member ${next.id}`).waitFor()
     await allRun()
-    if (isUpdating()) await takeScreenshot(page, scene.ensemble.members)
   })
 
   void test('an edit is saved, and another window shows the difference', async () => {
@@ -130,7 +127,7 @@ void describe('the dashboard in a browser', () => {
     await page.getByText(/^1 found in \d+ znodes\.$/).waitFor()
     await page.getByRole('link', { name: `/${HOSTILE}/child/needle` }).click()
     await page.getByRole('heading', { name: `/${HOSTILE}/child/needle` }).waitFor()
-    await page.getByRole('button', { name: 'Delete all found' }).click()
+    await page.getByRole('button', { name: 'Delete all results' }).click()
     await page.getByRole('listitem').getByText('needle/below').waitFor()
     await page.getByRole('button', { name: 'Delete 2 znodes' }).click()
     await page.getByText('There is no such znode.').waitFor()
@@ -153,22 +150,22 @@ void describe('the dashboard in a browser', () => {
       await page.getByLabel('Password').fill(password)
     }
     await page.goto(at('/digest'))
-    await page.getByText('Its ACL does not let you read it.').waitFor()
+    await page.getByText('ACL does not let you read it.').waitFor()
     await logIn('ann', 'wrong')
     await page.getByLabel('Password').press('Enter')
     await page
       .getByRole('dialog')
-      .getByText(/^Wrong password.* cannot read \/digest/)
+      .getByText(/^Wrong password.* \/digest is still unreadable/)
       .waitFor()
     await page.getByLabel('Password').fill('pass')
     await page.getByLabel('Password').press('Enter')
     await page.locator('pre', { hasText: 'for ann' }).waitFor()
     await page.getByRole('button', { name: 'Log out' }).click()
-    await page.getByText('Its ACL does not let you read it.').waitFor()
+    await page.getByText('ACL does not let you read it.').waitFor()
     equal(await page.getByText('for ann').count(), 0)
     await page.goto(at('/sasl'))
     await logIn('bob', 'wrong')
-    await page.getByLabel('With SASL').check()
+    await page.getByLabel('Use SASL').check()
     await page.getByLabel('Password').press('Enter')
     await page.getByRole('dialog').getByText('Wrong user or password.').waitFor()
     await page.getByLabel('Password').fill('secret')
@@ -223,7 +220,7 @@ void describe('the dashboard in a browser', () => {
     equal((await zk.getAcl('/locked')).stat.aversion, 0)
     page.once('dialog', dialog => void dialog.accept())
     await page.getByRole('button', { name: 'Save' }).click()
-    await page.getByText('Its ACL does not let you read it.').waitFor()
+    await page.getByText('ACL does not let you read it.').waitFor()
   })
 
   void test('each member shows its memory against its limit', async () => {
@@ -231,7 +228,7 @@ void describe('the dashboard in a browser', () => {
     for (const { id } of scene.ensemble.members) {
       await page
         .getByRole('article', { name: `Member ${id}` })
-        .getByRole('meter', { name: /^Tree [\d.]+ \w+ of [\d.]+ [MGT]iB/ })
+        .getByRole('meter', { name: /^Znodes [\d.]+ \w+ of [\d.]+ [MGT]iB/ })
         .waitFor()
     }
   })
@@ -308,7 +305,7 @@ void describe('the dashboard in a browser', () => {
       socket.send(JSON.stringify({ type: 'state', self: 1, members, events: [] }))
     })
     await stuck.goto(`${scene.urlOf(own)}/dashboard/#/load`)
-    await stuck.getByText('No quorum: members 1 and 2 do not join.').waitFor()
+    await stuck.getByText('No quorum: members 1 and 2 refuse to join.').waitFor()
     equal(await stuck.locator('details pre').first().innerText(), refusal)
     await stuck.getByText('Member 3 has set data aside.').waitFor()
     await stuck.getByText('/data/aside').waitFor()
@@ -377,22 +374,22 @@ void describe('the dashboard in a browser', () => {
     await leader.server.kill()
     await page.getByText(`Member ${leader.id} is down.`).waitFor()
     t.diagnostic(`seen after ${Math.round(performance.now() - killedAtMs)} ms`)
-    await page.getByText(/was elected and leads/).waitFor()
+    await page.getByText(/was elected leader/).waitFor()
     await leader.server.launch()
-    await page.getByText(`member ${leader.id} is back`).waitFor()
+    await page.getByText(`member ${leader.id} is responding again`).waitFor()
     await allRun()
   })
 
   void test('repeated time-outs of a member are one event, and bury no election', async () => {
     const { id, server } = scene.ensemble.members.at(-1)!
     const events = page.getByRole('region', { name: 'Events' }).getByRole('listitem')
-    const timeOuts = events.filter({ hasText: `member ${id} does not answer` })
+    const timeOuts = events.filter({ hasText: `member ${id} stopped responding` })
     for (let i = 0; i < 3; i++) {
       await server.suspend()
       try {
         await page
           .getByRole('article', { name: `Member ${id}` })
-          .getByText('Hangs')
+          .getByText('Not responding')
           .waitFor()
       } finally {
         server.resume()
@@ -402,8 +399,8 @@ void describe('the dashboard in a browser', () => {
     const isFolded = async (): Promise<void> => {
       await timeOuts.getByText(/^[3-9] times since /).waitFor()
       equal(await timeOuts.count(), 1)
-      equal(await events.filter({ hasText: `member ${id} is back` }).count(), 1)
-      equal(await events.filter({ hasText: 'was elected and leads' }).count(), 1)
+      equal(await events.filter({ hasText: `member ${id} is responding again` }).count(), 1)
+      equal(await events.filter({ hasText: 'was elected leader' }).count(), 1)
     }
     await isFolded()
     await page.reload()
@@ -412,14 +409,14 @@ void describe('the dashboard in a browser', () => {
 
   void test('every view reports a full disk', { skip: noDisks ?? false }, async () => {
     const observer = scene.ensemble.members.at(-1)!
-    const alert = page.getByRole('alert').filter({ hasText: 'Member 4 has trouble with its disk' })
+    const alert = page.getByRole('alert').filter({ hasText: 'Member 4 has a disk problem' })
     disks.of(observer).fillUpTo(1 << 20)
     try {
       for (const view of ['Top', 'Znodes', 'Ensemble']) {
         await page.getByRole('link', { name: view, exact: true }).click()
         await alert.getByText(`the disk of ${observer.dataDir}`).waitFor()
       }
-      await page.getByRole('heading', { name: 'Member 4 has trouble with its disk.' }).waitFor()
+      await page.getByRole('heading', { name: 'Member 4 has a disk problem.' }).waitFor()
     } finally {
       disks.of(observer).freeSpace()
     }
@@ -432,7 +429,7 @@ void describe('the dashboard in a browser', () => {
     try {
       for (const view of ['Load', 'Top', 'Znodes', 'Sessions', 'Ensemble']) {
         await page.getByRole('link', { name: view }).click()
-        await page.getByText('No quorum: 1 of 3 voters answers').waitFor()
+        await page.getByText('No quorum: 1 of 3 voters is responding').waitFor()
         await page.getByText(`No quorum, member ${own.id}`).waitFor()
       }
     } finally {
@@ -443,7 +440,7 @@ void describe('the dashboard in a browser', () => {
 
   void test('the page moves to another member when its own has failed', async () => {
     await own.server.kill()
-    await page.getByText(`Member ${own.id} did not answer any more.`).waitFor()
+    await page.getByText(`Member ${own.id} stopped responding, so`).waitFor()
     ok(!page.url().startsWith(scene.urlOf(own)))
     match(page.url(), /\/dashboard\/#\/ensemble/)
     await page.getByRole('link', { name: 'Znodes' }).click()

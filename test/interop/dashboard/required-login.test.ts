@@ -26,7 +26,7 @@ void test('the page asks for a log-in, and shows the znodes after it', async t =
     .waitFor()
   await page.getByRole('button', { name: 'Log in' }).click()
   await page.getByLabel('User').fill('shop')
-  await page.getByLabel('With SASL').check()
+  await page.getByLabel('Use SASL').check()
   await page.getByLabel('Password').fill('wrong')
   await page.getByLabel('Password').press('Enter')
   await page.getByRole('dialog').getByText('Wrong user or password.').waitFor()

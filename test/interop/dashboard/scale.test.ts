@@ -114,7 +114,7 @@ void describe('the dashboard with many znodes and clients', () => {
   void test('a search in all of them can be stopped', async () => {
     await page.getByRole('searchbox').fill('n0')
     await page.getByRole('button', { name: 'Search all' }).click()
-    await page.getByText('These are the first 1000').waitFor()
+    await page.getByText('Showing the first 1000').waitFor()
     await page.getByRole('searchbox').fill('no such name')
     await page.evaluate(SEARCH_AND_STOP)
     await page.getByRole('button', { name: 'Back to the tree' }).click()

@@ -42,7 +42,7 @@ export class Scene {
   }
 
   /** Three voters and an observer. */
-  static async open(disks?: Disks): Promise<Scene> {
+  static async open(disks?: Disks, moreCfg: Readonly<Record<string, number>> = {}): Promise<Scene> {
     const ports = await freePorts(4)
     const urls = ports.map((port, i) => `${i + 1}=http://${hostOf(i + 1)}:${port}`)
     const cfg = {
@@ -56,6 +56,7 @@ export class Scene {
       maxClientCnxns: 0,
       'fips-mode': false,
       'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+      ...moreCfg,
     }
     const plans = ports.map((port, i) => {
       const role = i === 3 ? 'observer' : 'participant'

@@ -136,7 +136,7 @@ void describe('observers without a server line', () => {
     for (const id of [REACHABLE, 1]) {
       await page.goto(`http://${hostOf(id)}:${admin}/dashboard/`)
       await awaitCards(page, ALL)
-      await page.getByText('Metrics of member 21 are missing').waitFor()
+      await page.getByText('No metrics from member 21').waitFor()
       const card = page.getByRole('article', { name: 'Member 20' })
       await card.getByText('Utilization').waitFor()
       equal(await card.getByRole('link').count(), 0)
