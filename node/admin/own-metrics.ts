@@ -9,29 +9,30 @@ import type { AdminView } from './view.ts'
  * after a recovery a zxid is rounded by 16 or more.
  */
 export const STATE_GAUGES = {
-  zkcluster_last_zxid: 'zxid of the last applied transaction: epoch * 2^32 + counter',
-  zkcluster_config_version: 'version of the configuration of the ensemble, which is a zxid',
-  zkcluster_has_leader: '1 while this member leads, is in sync with a leader, or serves standalone',
-  zkcluster_refused: '1 while this member waits for an administrator to choose which data to keep',
-  zkcluster_split: '1 while this member serves, and hears members that serve under another leader',
-  zkcluster_set_aside_folders: 'folders with data that was set aside, until they are deleted',
-  zkcluster_log_write_stalled_seconds: 'age of the log write in progress; 0 if there is none',
-  zkcluster_utilization: 'CPU used in the last ten seconds, as a share of what the member can use',
-  zkcluster_tree_bytes: 'memory that the znodes and their ACL lists need',
-  zkcluster_tree_max_bytes: 'size of the tree at which writes that add data are refused',
-  zkcluster_watches_bytes: 'memory that the watches of this member need',
-  zkcluster_watches_max_bytes: 'memory use of watches at which new ones are refused',
-  zkcluster_clients_bytes: 'memory that connections, watches, requests and replies need',
-  zkcluster_clients_max_bytes: 'memory use of clients above which the largest are disconnected',
-  zkcluster_memory_disconnections: 'clients disconnected for lack of memory since the start',
-  zkcluster_memory_refused_writes: 'writes refused for lack of memory since the start',
-  zkcluster_memory_refused_watches: 'watches refused for lack of memory since the start',
-  zkcluster_snapshot_timestamp_seconds: 'when the newest snapshot was written',
-  zkcluster_transactions_since_snapshot: 'logged transactions that the newest snapshot lacks',
+  zkcluster_last_zxid: 'The zxid of the last applied transaction, as epoch * 2^32 + counter.',
+  zkcluster_config_version: "The version of the ensemble's dynamic configuration, which is a zxid.",
+  zkcluster_has_leader: '1 if this member is the leader, is in sync with the leader, or runs standalone.',
+  zkcluster_refused: '1 if this member is waiting for an administrator to choose which data to keep.',
+  zkcluster_split: '1 if this member is serving clients and has detected a second leader (split brain).',
+  zkcluster_set_aside_folders: 'The number of directories with set-aside data that you have not deleted yet.',
+  zkcluster_log_write_stalled_seconds: 'How long the current write to the transaction log has been running, or 0 if there is none.',
+  zkcluster_utilization: 'CPU usage in the last ten seconds, as a fraction of the CPU that is available to the ' +
+'member.',
+  zkcluster_tree_bytes: 'The memory that the znodes and their ACLs use.',
+  zkcluster_tree_max_bytes: 'The memory limit for znodes, at which the member rejects writes that add data.',
+  zkcluster_watches_bytes: 'The memory that the watches on this member use.',
+  zkcluster_watches_max_bytes: 'The memory limit for watches, at which the member starts to reject new watches.',
+  zkcluster_clients_bytes: 'The memory that connections, watches, requests and replies use.',
+  zkcluster_clients_max_bytes: 'The memory limit for clients, above which the member disconnects those that use the most.',
+  zkcluster_memory_disconnections: 'The number of clients that were disconnected for lack of memory since the member started.',
+  zkcluster_memory_refused_writes: 'The number of writes that were rejected for lack of memory since the member started.',
+  zkcluster_memory_refused_watches: 'The number of watches that were rejected for lack of memory since the member started.',
+  zkcluster_snapshot_timestamp_seconds: 'The time when the newest snapshot was written.',
+  zkcluster_transactions_since_snapshot: 'The number of transactions since the newest snapshot.',
   zkcluster_certificate_not_before_timestamp_seconds:
-    'when the TLS certificate that expires first became valid',
+    'The start of the validity period of the TLS certificate that expires first.',
   zkcluster_certificate_not_after_timestamp_seconds:
-    'earliest expiry of the TLS certificates of this member',
+    "The time when the first of this member's TLS certificates expires.",
 } as const
 
 type StateGauge = keyof typeof STATE_GAUGES
@@ -75,13 +76,15 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
 /** Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds `zk_`. */
 export const MNTR_GAUGES = {
   memory_limit_bytes: 'The memory that the member may use in total.',
-  memory_used_bytes: 'The memory that the znodes and their ACL lists need.',
-  memory_refusal_bytes: 'The size of the tree at which writes that add data are refused.',
-  memory_clients_bytes: 'The memory that connections, watches, requests and replies need.',
+  memory_used_bytes: 'The memory that the znodes and their ACLs use.',
+  memory_refusal_bytes: 'The memory limit for znodes, at which the member rejects writes that add data.',
+  memory_clients_bytes: 'The memory that connections, watches, requests and replies use.',
   memory_clients_max_bytes:
     'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
   load_utilization_percent:
-    "The process's CPU time as a share of its CPU limit. If the main thread is busier, this is its CPU time as a share of the time in which a core was available to it. Waiting for the disk doesn't count.",
+    'How busy the member is, not counting time spent waiting for the disk. This is the higher ' +
+"of two values: the process's CPU usage relative to its CPU limit, and the main thread's " +
+'CPU usage relative to the time in which a core was available to it.',
   load_write_utilization_percent:
     'An estimate of the utilization that writes cause. It assumes that a write costs as much as five reads, but no more than 1 ms of CPU time.',
   load_reads_per_second: 'The rate of replies to reads and pings, and of watch events.',
@@ -90,7 +93,8 @@ export const MNTR_GAUGES = {
   load_ephemeral_owner_requests_percent:
     'The share of the requests that came from sessions with ephemeral znodes.',
   load_cpu_pressure_percent:
-    'The share of the time in which the main thread ran or waited for a core, at its peak in the last 90 seconds.',
+    'The percentage of time in which the main thread was running or waiting for a core. This ' +
+'is the highest value of the last 90 seconds.',
 } as const
 
 /** Reads the current values, in the order in which they are printed. */

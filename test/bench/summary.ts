@@ -172,8 +172,7 @@ export function headline(runs: readonly Run[]): string {
   const head = ['Three servers, 100-byte values', 'zkcluster', 'Apache']
   return [
     `${tableOf(head, [...loads, ...failover])}\n`,
-    `With small requests, our CPU time was ${worstOf(runs, 'cpuUs')}.`,
-    `Our 99th-percentile latency was ${worstOf(runs, 'p99Us')}.`,
+    `With small requests, our 99th-percentile latency was ${worstOf(runs, 'p99Us')}.`,
   ].join('\n')
 }
 

@@ -41,9 +41,9 @@ following ones.
 
 ${table(Object.entries(STATE_GAUGES))}
 
-Prometheus keeps 53 bits of a number, and zxids are larger than that after a restore or a recovery.
-\`zkcluster_last_zxid\` and \`zkcluster_config_version\` are then rounded by 16 or more transactions.
-ZkMemberBehind and ZkConfigurationsDiffer miss smaller differences, but don't fire falsely.
+After a restore or a recovery, zxids are too large for Prometheus to store exactly.
+\`zkcluster_last_zxid\` and \`zkcluster_config_version\` are then rounded to a multiple of 16 or more.
+The alerts ZkMemberBehind and ZkConfigurationsDiffer can miss smaller differences, but the rounding causes no false alarms.
 
 ## Additional keys in mntr
 

@@ -13,8 +13,14 @@ import { sbomOf } from './sbom.ts'
 import { archesToPackage, checkPackageTools } from './server-packages.ts'
 import { filesOfOtherVersions, versionsIn } from './version.ts'
 
-test('charts, manifests and the Dockerfile have the version of package.json', () => {
-  deepEqual(filesOfOtherVersions(), [])
+test('charts, manifests, the Dockerfile and the manual have the version of package.json', () => {
+  deepEqual(filesOfOtherVersions(), [], 'run: node tools/release/version.ts')
+})
+
+test('versions are found in sample output and chart values, but not in prose', () => {
+  deepEqual(versionsIn('1  zk1:2181  leader  0  0x100000002  1        zkcluster 1.2.3'), ['1.2.3'])
+  deepEqual(versionsIn('image: {repository: zkcluster-as-bitnami, tag: 1.2.3}'), ['1.2.3'])
+  deepEqual(versionsIn('Before zkcluster 1.2.3, use {repository: zookeeper, tag: 3.9.3}.'), [])
 })
 
 test('install.yaml gets the names of both images', () => {

@@ -1,15 +1,17 @@
 /**
  * package.json has the version. `npm version` runs this file, which copies the version into the
- * charts, the manifests, the Dockerfile and the commands of the manual.
+ * charts, the manifests, the Dockerfile and the examples of the manual.
  */
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT } from './programs.ts'
 
-/** A release is refused if one of these has another version. */
 const SHIPPED = ['Dockerfile', 'compose.yaml', 'charts/*/Chart.yaml', 'manifests/**/*.yaml']
 const PAGES = ['README.md', 'docs/**/*.md']
+/** A release is refused if one of these has another version. */
+const FILES = [...SHIPPED, ...PAGES]
 
+/** Prose about an earlier release, such as "before 0.3.0", must not match any of these. */
 const BEFORE_VERSION = [
   '^ARG VERSION=',
   '^(?:version|appVersion): ',
@@ -17,6 +19,10 @@ const BEFORE_VERSION = [
   '\\b(?:zkcluster|zk-operator|zk-cluster)-',
   '\\bzkcluster-(?:node|operator|kerberos|as-bitnami|as-official)[:-]',
   '--version ',
+  // The last column of `zk status`.
+  '  zkcluster ',
+  // Chart values for an image.
+  'repository: zkcluster-[\\w-]+, tag: ',
 ]
 const VERSION = new RegExp(
   `(?<=${BEFORE_VERSION.join('|')})\\d+\\.\\d+\\.\\d+(?:-(?:alpha|beta|rc)\\.\\d+)?`,
@@ -34,24 +40,18 @@ export function packageVersion(): string {
   return (JSON.parse(read('package.json')) as { version: string }).version
 }
 
-/** The shipped files that name another version than package.json. */
+/** The shipped files and the pages that name another version than package.json. */
 export function filesOfOtherVersions(): readonly string[] {
   const version = packageVersion()
-  const files = globSync(SHIPPED, { cwd: ROOT })
+  const files = globSync(FILES, { cwd: ROOT })
   return files.filter(file => versionsIn(read(file)).some(found => found !== version))
 }
 
 function copyVersion(): void {
   const version = packageVersion()
-  const [before] = read('Dockerfile').match(VERSION) ?? []
-  const rewrite = (patterns: readonly string[], to: (found: string) => string): void => {
-    for (const file of globSync(patterns, { cwd: ROOT })) {
-      writeFileSync(join(ROOT, file), read(file).replace(VERSION, to))
-    }
+  for (const file of globSync(FILES, { cwd: ROOT })) {
+    writeFileSync(join(ROOT, file), read(file).replace(VERSION, version))
   }
-  rewrite(SHIPPED, () => version)
-  // Pages also name earlier versions on purpose.
-  rewrite(PAGES, found => (found === before ? version : found))
 }
 
 if (import.meta.main) copyVersion()

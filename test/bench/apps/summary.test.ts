@@ -12,9 +12,8 @@ function result(name: string, cpuMs: number, stalls: readonly number[]): AppResu
 
 const RESULTS = [result('registry', 1.25, [5, 90, 5]), result('write-900k', 20, [5, 5, 5])]
 
-test('the README names the worst workload even if it is not in the chart, and the worst round', () => {
+test('the README names the worst workload even if it is not in the chart', () => {
   assert.match(worstApps(RESULTS), /50% of Apache's .*\n.* 200%, for ".*900 kB"/)
-  assert.match(worstApps(RESULTS), /90 ms \(Apache: 30 ms\), during "Service registry/)
 })
 
 test('counting znodes does not improve the mean', () => {

@@ -17,16 +17,13 @@ export function appsChart(results: readonly AppResult[]): string {
 
 export function worstApps(results: readonly AppResult[]): string {
   const [costliest] = results.toSorted((a, b) => cpuRatio(b) - cpuRatio(a))
-  const [slowest] = results.toSorted((a, b) => stallMs(b) - stallMs(a))
-  if (costliest === undefined || slowest === undefined) {
+  if (costliest === undefined) {
     throw new Error('results/ has no application workloads. Run: npm run bench -- apps')
   }
-  const apacheMs = rounded(figureOf(slowest, 'apache', 'stallMs'))
   return [
-    `Over [all ${results.length} workloads](test/bench/results/apps/README.md), which include extreme cases, zkcluster needed`,
-    `${percent(meanCpuRatio(results))} of Apache's CPU time (geometric mean, without one outlier in our favour).`,
-    `The worst result was ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
-    `The longest delay for an unrelated client was ${rounded(stallMs(slowest))} ms (Apache: ${apacheMs} ms), during "${workloadOf(slowest).title}".`,
+    `Over [${results.length} application workloads](test/bench/results/apps/README.md), zkcluster needed`,
+    `${percent(meanCpuRatio(results))} of Apache's CPU time (geometric mean).`,
+    `The worst of them needed ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
   ].join('\n')
 }
 
