@@ -5,7 +5,7 @@ import type { MemberView, QuorumView } from '../../admin/view.ts'
 const ROLE_TEXTS: Readonly<Record<Exclude<Role, 'leading' | 'down'>, string>> = {
   following: 'is now a follower',
   observing: 'is now an observer',
-  looking: 'started looking for a leader',
+  looking: 'has no leader',
   unknown: 'stopped reporting its role',
 }
 
@@ -19,7 +19,7 @@ export function* eventsBetween(before: Member, after: Member, atMs: number): Gen
     if (before.role !== 'down') yield event('down', `member ${member} stopped responding`)
   } else {
     if (before.role === 'down') yield event('up', `member ${member} is responding again`)
-    if (hasSynced) yield event('sync', `member ${member} is in sync with the leader`)
+    if (hasSynced) yield event('sync', `member ${member} is in sync`)
     else if (before.role !== role && before.role !== 'down' && role !== 'leading') {
       yield event('role', `member ${member} ${ROLE_TEXTS[role]}`)
     }
