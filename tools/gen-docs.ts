@@ -125,7 +125,10 @@ function renderBitnami(): string {
   const rows = BITNAMI_GROUPS.flatMap(({ needs, fixed = [], rows = [] }) => {
     const own = rows.map(cells => row(...cells.map(code)))
     const keys = fixed.map(([key]) => code(key))
-    if (own.length > 0) keys.push(`and it enables the next ${own.length > 1 ? `${own.length} variables` : 'variable'}`)
+    if (own.length > 0)
+      keys.push(
+        `and it enables the next ${own.length > 1 ? `${own.length} variables` : 'variable'}`,
+      )
     return needs === undefined ? own : [row(code(needs), '`no`', keys.join(', ')), ...own]
   })
   return [

@@ -22,11 +22,16 @@ import { integerOf } from '../given.ts'
 import { flag, JSON_OPTION, type Options, valued } from '../options.ts'
 
 export const START_OPTIONS: Options = {
-  server: valued('host:port,host:port/chroot', 'default: ZK_SERVER, or localhost:2181'),
+  server: valued(
+    'host:port,host:port/chroot',
+    'the connect string; default: ZK_SERVER, or localhost:2181',
+  ),
   timeout: valued('ms', 'the session timeout; default: 30000'),
-  r: flag('also reads from a server without a quorum'),
-  waitforconnection: flag('looks for a server for as long as -timeout, not for 5 seconds'),
-  'client-configuration': valued('file', 'a properties file for TLS and SASL'),
+  r: flag('allows a read-only connection to a server that has no quorum'),
+  waitforconnection: flag(
+    'keeps trying to connect until -timeout has passed, instead of 5 seconds',
+  ),
+  'client-configuration': valued('file', 'a properties file with TLS and SASL settings'),
   ...JSON_OPTION,
   help: flag('prints this text'),
   version: flag('prints the version'),

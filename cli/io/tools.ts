@@ -22,15 +22,18 @@ function adminPortsOf({ values }: CommandArgs): readonly number[] | undefined {
 
 const ADMIN_PORTS = valued(
   'port,port',
-  'the port of all AdminServers, or one for each member; default: that of zoo.cfg, or 8080',
+  'the AdminServer port, or one port for each member; default: from zoo.cfg, or 8080',
 )
 
 /** Options that name the members. */
 const PLACES = {
   'admin-port': ADMIN_PORTS,
-  cluster: valued('name', 'asks the members of this ZkCluster, through Kubernetes'),
+  cluster: valued('name', 'connects to the members of this ZkCluster through the Kubernetes API'),
   n: valued('namespace', 'short for --namespace'),
-  namespace: valued('namespace', 'of the ZkCluster; default: that of the current context'),
+  namespace: valued(
+    'namespace',
+    'the namespace of the ZkCluster; default: from the current context',
+  ),
 } as const
 
 function namespaceOf({ values }: CommandArgs): string | undefined {
@@ -51,9 +54,9 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   ...BACKUP_TOOLS,
   status: {
     usage: '[--wait seconds] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
-    does: 'lists the members with their lag and version, and how many may fail',
+    does: 'shows the role, lag and version of each member, and how many more can fail',
     options: {
-      wait: valued('seconds', 'waits until all voters serve, and fails if that takes longer'),
+      wait: valued('seconds', 'waits up to this long for all voters to serve, and fails otherwise'),
       ...PLACES,
     },
     words: [0, 1],
@@ -89,15 +92,15 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   top: {
     usage:
       '[--once] [--interval seconds] [--by requests|writes|bytes|watches|events] [--rows count] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
-    does: 'shows the load of members, clients and paths until you press q; s changes the order',
+    does: 'shows the live load of members, clients and paths; press s to change the order, q to quit',
     options: {
       once: flag('prints the tables once'),
-      interval: valued('seconds', 'the time between two tables; default: 1'),
+      interval: valued('seconds', 'the time between updates; default: 1'),
       by: choice(
         ['requests', 'writes', 'bytes', 'watches', 'events'],
         'the order of clients and paths',
       ),
-      rows: valued('count', 'the number of clients and of paths'),
+      rows: valued('count', 'how many clients and paths to show'),
       ...PLACES,
     },
     words: [0, 1],
@@ -117,12 +120,15 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   du: {
     usage: '[--by memory|bytes|znodes] [--rows count] [--depth levels] [--snapshot file] [path]',
-    does: 'lists the largest subtrees, values and child lists, of the ensemble or of a snapshot',
+    does: 'lists the largest subtrees, values and child lists in the ensemble or in a snapshot',
     options: {
       by: choice(['memory', 'bytes', 'znodes'], 'the order of the subtrees; default: the first'),
-      rows: valued('count', 'rows of each list; default: 10'),
+      rows: valued('count', 'the number of rows in each list; default: 10'),
       depth: valued('levels', 'lists subtrees only down to this level'),
-      snapshot: valued('file', 'reads a snapshot, or the newest one of a folder'),
+      snapshot: valued(
+        'file',
+        'reads this snapshot file, or the newest snapshot in this directory',
+      ),
     },
     words: [0, 1],
     pathAt: 0,
@@ -131,8 +137,8 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   doctor: {
     usage: '[--quick] [--admin-port port,port] [zoo.cfg]',
-    does: 'says what will go wrong next, and what to do',
-    options: { quick: flag('does not read every znode'), 'admin-port': ADMIN_PORTS },
+    does: 'checks the ensemble for current and upcoming problems, and suggests fixes',
+    options: { quick: flag('skips the checks that read every znode'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
       const { doctor } = await import('./members/doctor-command.ts')
@@ -141,7 +147,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   migrate: {
     usage: '--check [--admin-port port]',
-    does: 'lists what is in the way of a live migration of this ensemble to a ZkCluster',
+    does: 'checks whether anything blocks a live migration of this ensemble to a ZkCluster',
     options: {
       check: flag('only checks, and changes nothing; required'),
       'admin-port': valued('port', 'the port of the AdminServers; default: 8080'),
@@ -154,14 +160,16 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   health: {
     usage: '[zoo.cfg]',
-    does: 'checks whether the members of -server serve, else the one on this machine or in this container',
+    does: 'checks whether the local member is serving, or the members that you list with -server',
     words: [0, 1],
     run: async (given, world) =>
       await (await import('./members/member-commands.ts')).health(given, world),
   },
   'hand-over': {
     usage: '[--to id] [--admin-port port,port] [host:port,host:port]',
-    does: 'hands the leadership over to another voter, before you stop the leader; takes AdminServers',
+    does:
+      'makes another voter the leader, for example before a restart; the addresses are ' +
+      'AdminServers',
     options: { to: valued('id', 'the voter that becomes the leader'), 'admin-port': ADMIN_PORTS },
     words: [0, 1],
     run: async (given, world) => {
@@ -172,10 +180,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   rebalance: {
     usage:
       '[--dry-run] [--yes] [--exempt-ephemeral-owners] [--members id,id] [--admin-port port,port] [zoo.cfg]',
-    does: 'spreads the clients evenly over the members, by disconnecting some in small rounds',
+    does: 'spreads the clients evenly across the members, by disconnecting a few at a time',
     options: {
       'dry-run': flag('only shows what would happen'),
-      yes: flag('does not ask'),
+      yes: flag('does not ask for confirmation'),
       'exempt-ephemeral-owners': flag('never disconnects a session that owns ephemeral znodes'),
       members: valued('id,id', 'the members that share the clients; default: all'),
       'admin-port': ADMIN_PORTS,
@@ -189,12 +197,14 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   recover: {
     usage:
       '[--member id [--voters id,id] [--dry-run] [--yes]] [--admin-port port,port] [zoo.cfg | host:port,host:port]',
-    does: 'shows what each disk holds, and makes the data of one member that of the ensemble',
+    does:
+      "shows the data on each member's disk, and recovers the ensemble from the member that " +
+      'you choose',
     options: {
       member: valued('id', 'the member whose data the ensemble continues with'),
       voters: valued('id,id', 'the voters after the recovery'),
       'dry-run': flag('only shows what would happen'),
-      yes: flag('does not ask'),
+      yes: flag('does not ask for confirmation'),
       'admin-port': ADMIN_PORTS,
     },
     words: [0, 1],
@@ -207,9 +217,9 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     usage: '[--check] [--path path] file… | --compare file file',
     does: 'prints and checks transaction logs, or compares those of two members',
     options: {
-      check: flag('prints only how much is readable'),
-      path: valued('path', 'only transactions in this subtree'),
-      compare: flag('says which transactions both have, and whether they contradict'),
+      check: flag('only checks the file for damage'),
+      path: valued('path', 'shows only the transactions in this subtree'),
+      compare: flag('shows which transactions two logs share, and whether they conflict'),
     },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) =>
@@ -217,12 +227,12 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   },
   snapshot: {
     usage: '[--check] [--path path] [--export] file… | --compare [--path path] file file',
-    does: 'prints and checks snapshots, compares two, or writes what `import` reads',
+    does: 'prints, checks, compares or exports snapshot files',
     options: {
-      check: flag('prints only how much is readable'),
-      path: valued('path', 'only this subtree'),
-      export: flag('writes what `import` reads'),
-      compare: flag('lists the znodes that differ'),
+      check: flag('only checks the file for damage'),
+      path: valued('path', 'shows only this subtree'),
+      export: flag('converts the snapshot into a file for `import`'),
+      compare: flag('lists the znodes that differ between two snapshots'),
     },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) => {

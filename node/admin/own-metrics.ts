@@ -11,22 +11,34 @@ import type { AdminView } from './view.ts'
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'The zxid of the last applied transaction, as epoch * 2^32 + counter.',
   zkcluster_config_version: "The version of the ensemble's dynamic configuration, which is a zxid.",
-  zkcluster_has_leader: '1 if this member is the leader, is in sync with the leader, or runs standalone.',
-  zkcluster_refused: '1 if this member is waiting for an administrator to choose which data to keep.',
-  zkcluster_split: '1 if this member is serving clients and has detected a second leader (split brain).',
-  zkcluster_set_aside_folders: 'The number of directories with set-aside data that you have not deleted yet.',
-  zkcluster_log_write_stalled_seconds: 'How long the current write to the transaction log has been running, or 0 if there is none.',
-  zkcluster_utilization: 'CPU usage in the last ten seconds, as a fraction of the CPU that is available to the ' +
-'member.',
+  zkcluster_has_leader:
+    '1 if this member is the leader, is in sync with the leader, or runs standalone.',
+  zkcluster_refused:
+    '1 if this member is waiting for an administrator to choose which data to keep.',
+  zkcluster_split:
+    '1 if this member is serving clients and has detected a second leader (split brain).',
+  zkcluster_set_aside_folders:
+    'The number of directories with set-aside data that you have not deleted yet.',
+  zkcluster_log_write_stalled_seconds:
+    'How long the current write to the transaction log has been running, or 0 if there is none.',
+  zkcluster_utilization:
+    'CPU usage in the last ten seconds, as a fraction of the CPU that is available to the ' +
+    'member.',
   zkcluster_tree_bytes: 'The memory that the znodes and their ACLs use.',
-  zkcluster_tree_max_bytes: 'The memory limit for znodes, at which the member rejects writes that add data.',
+  zkcluster_tree_max_bytes:
+    'The memory limit for znodes, at which the member rejects writes that add data.',
   zkcluster_watches_bytes: 'The memory that the watches on this member use.',
-  zkcluster_watches_max_bytes: 'The memory limit for watches, at which the member starts to reject new watches.',
+  zkcluster_watches_max_bytes:
+    'The memory limit for watches, at which the member starts to reject new watches.',
   zkcluster_clients_bytes: 'The memory that connections, watches, requests and replies use.',
-  zkcluster_clients_max_bytes: 'The memory limit for clients, above which the member disconnects those that use the most.',
-  zkcluster_memory_disconnections: 'The number of clients that were disconnected for lack of memory since the member started.',
-  zkcluster_memory_refused_writes: 'The number of writes that were rejected for lack of memory since the member started.',
-  zkcluster_memory_refused_watches: 'The number of watches that were rejected for lack of memory since the member started.',
+  zkcluster_clients_max_bytes:
+    'The memory limit for clients, above which the member disconnects those that use the most.',
+  zkcluster_memory_disconnections:
+    'The number of clients that were disconnected for lack of memory since the member started.',
+  zkcluster_memory_refused_writes:
+    'The number of writes that were rejected for lack of memory since the member started.',
+  zkcluster_memory_refused_watches:
+    'The number of watches that were rejected for lack of memory since the member started.',
   zkcluster_snapshot_timestamp_seconds: 'The time when the newest snapshot was written.',
   zkcluster_transactions_since_snapshot: 'The number of transactions since the newest snapshot.',
   zkcluster_certificate_not_before_timestamp_seconds:
@@ -77,14 +89,15 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
 export const MNTR_GAUGES = {
   memory_limit_bytes: 'The memory that the member may use in total.',
   memory_used_bytes: 'The memory that the znodes and their ACLs use.',
-  memory_refusal_bytes: 'The memory limit for znodes, at which the member rejects writes that add data.',
+  memory_refusal_bytes:
+    'The memory limit for znodes, at which the member rejects writes that add data.',
   memory_clients_bytes: 'The memory that connections, watches, requests and replies use.',
   memory_clients_max_bytes:
     'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
   load_utilization_percent:
     'How busy the member is, not counting time spent waiting for the disk. This is the higher ' +
-"of two values: the process's CPU usage relative to its CPU limit, and the main thread's " +
-'CPU usage relative to the time in which a core was available to it.',
+    "of two values: the process's CPU usage relative to its CPU limit, and the main thread's " +
+    'CPU usage relative to the time in which a core was available to it.',
   load_write_utilization_percent:
     'An estimate of the utilization that writes cause. It assumes that a write costs as much as five reads, but no more than 1 ms of CPU time.',
   load_reads_per_second: 'The rate of replies to reads and pings, and of watch events.',
@@ -94,7 +107,7 @@ export const MNTR_GAUGES = {
     'The share of the requests that came from sessions with ephemeral znodes.',
   load_cpu_pressure_percent:
     'The percentage of time in which the main thread was running or waiting for a core. This ' +
-'is the highest value of the last 90 seconds.',
+    'is the highest value of the last 90 seconds.',
 } as const
 
 /** Reads the current values, in the order in which they are printed. */

@@ -17,16 +17,16 @@ import {
 
 export class MembershipKeys {
   /**
-   * A member's addresses, role and client address. A secure client address may follow a second `;`,
-   * and applies from the next start. Apache 3.9 and zkcluster 0.1 cannot read lines with a secure
-   * address.
+   * The addresses and role of the member with ID `N`, followed by `;` and its client address. You
+   * can add a TLS client address after a second `;`, which takes effect at the member's next start.
+   * Apache 3.9 can't read lines that have a TLS client address.
    */
   servers: Key = zooCfg('server.N', membershipLine())
   /** Members of one group in a hierarchical quorum, such as `1:2:3`. */
   groups: Key = zooCfg('group.N', membershipLine())
   /** Weight of a member in its group. */
   weights: Key = zooCfg('weight.N', membershipLine())
-  /** Version of the configuration, in hexadecimal. */
+  /** Version of the dynamic configuration, in hexadecimal. */
   version: Key = zooCfg('version', membershipLine())
   /** Role of this member. Its `server.N` line takes precedence. */
   peerType: Key<MemberRole> = zooCfg('peerType', choice('participant', ['participant', 'observer']))
@@ -35,14 +35,14 @@ export class MembershipKeys {
 }
 
 class MultiAddressKeys {
-  /** Server lines may have several addresses, joined by `|`. */
+  /** Allow several addresses in a server line, separated by `|`. */
   enabled: Key<boolean> = both('multiAddress.enabled', booleanValue(false))
-  /** How long one of several addresses may take to answer. */
+  /** How long to wait for a response when probing one of a member's addresses. */
   reachabilityCheckTimeoutMs: Key<number> = both(
     'multiAddress.reachabilityCheckTimeoutMs',
     integerValue(1000, 'ms', { min: 1 }),
   )
-  /** Replace a connection if its address no longer answers and another one does. */
+  /** Switch to another of a member's addresses when the current one stops responding. */
   reachabilityCheckEnabled: Key<boolean> = both(
     'multiAddress.reachabilityCheckEnabled',
     booleanValue(true),
@@ -69,8 +69,8 @@ class ElectionKeys {
     integerValue(200, 'ms', { min: 1 }),
   )
   /**
-   * Maximum time to wait for votes. With Apache's 60000, members take longer to rejoin after a
-   * network failure.
+   * Maximum time to wait for votes before sending them again. Apache's default of 60000 makes
+   * members slower to rejoin after a network failure.
    */
   maxNotificationIntervalMs: Key<number> = property(
     'fastleader.maxNotificationInterval',
@@ -80,53 +80,61 @@ class ElectionKeys {
 
 class LeaderKeys {
   /**
-   * How long a leader may be silent before a majority of the voters replaces it, whether its
-   * machine is gone or its process is frozen. The default is two ticks, and the minimum is 1000.
-   * With 0, members wait for `initLimit` and `syncLimit` as Apache does, and may elect a broken
-   * member again and again. Specific to zkcluster.
+   * How long the voters wait for a leader that has stopped responding before they replace it. The
+   * default is two ticks, and the minimum is 1000. With 0, members use `initLimit` and `syncLimit`
+   * as Apache does, and may elect the same broken member repeatedly. Specific to zkcluster.
    */
   timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
   /**
-   * How long an elected leader waits for a quorum while other voters look for a leader. With -1, it
-   * waits one or two ticks at first, and longer after each attempt.
+   * How long a newly elected leader waits for a quorum of followers before it gives up, if other
+   * voters are still looking for a leader. With -1, it waits one or two ticks at first, and longer
+   * after each failed attempt.
    */
   maxTimeToWaitForEpochMs: Key<number> = property(
     'leader.maxTimeToWaitForEpoch',
     signedInteger(-1, 'ms'),
   )
-  /** How many learners may receive a snapshot at once. Additional observers must retry. */
+  /**
+   * How many members the leader sends a snapshot to at the same time. Observers above this limit
+   * have to retry.
+   */
   maxConcurrentSnapSyncs: Key<number> = property(
     'leader.maxConcurrentSnapSyncs',
     integerValue(10, '', { min: 1 }),
   )
   /**
-   * How many learners may receive missing transactions at once. Additional observers must retry.
+   * How many members the leader sends missing transactions to at the same time. Observers above
+   * this limit have to retry.
    */
   maxConcurrentDiffSyncs: Key<number> = property(
     'leader.maxConcurrentDiffSyncs',
     integerValue(100, '', { min: 1 }),
   )
   /**
-   * Under light load, followers that are not needed for a quorum get each write with its commit and
-   * log it later, which saves CPU. With `false`, all followers get each write immediately. Specific
-   * to zkcluster.
+   * Save CPU time under light load by sending each write immediately to only as many followers as
+   * the quorum needs. The other followers get the write a few milliseconds later. With `false`, all
+   * followers get each write immediately. Specific to zkcluster.
    */
   sparesFollowers: Key<boolean> = property('leader.sparesFollowers', booleanValue(true))
   /**
-   * Measure `ack_latency` on every nth transaction. 0 disables this. Followers that log later
-   * (`leader.sparesFollowers`) are not measured.
+   * Measure `ack_latency` for one in this many transactions, or never with 0. Followers whose
+   * writes are delayed by `leader.sparesFollowers` aren't measured.
    */
   ackTimedEvery: Key<number> = property('leader.ackLoggingFrequency', integerValue(1000))
-  /** Always send learners a snapshot. Intended for tests. */
+  /** Always synchronise members with a full snapshot. This is only meant for tests. */
   forceSnapshotSync: Key<boolean> = property('forceSnapshotSync', booleanValue(false))
 }
 
 class ObserverKeys {
   /**
-   * An observer keeps its role even if the configuration does not name it. Specific to zkcluster.
+   * Let this observer stay in the ensemble even though the dynamic configuration doesn't list it.
+   * Specific to zkcluster.
    */
   isPinned: Key<boolean> = property('observer.pinned', booleanValue(false))
-  /** Maximum random delay after an observer has tried all observer masters. */
+  /**
+   * Maximum random delay before an observer tries to connect again, after all observer masters have
+   * failed.
+   */
   reconnectDelayMs: Key<number> = property('observer.reconnectDelayMs', integerValue(0, 'ms'))
   /** Maximum random delay before an observer looks for the leader again. */
   electionDelayMs: Key<number> = property('observer.election.DelayMs', integerValue(200, 'ms'))
@@ -135,31 +143,35 @@ class ObserverKeys {
 /** Links between members, elections, synchronisation. */
 export class QuorumKeys {
   /**
-   * How long a learner may take to connect and synchronise. A transfer may take longer while it
-   * makes progress. Required in an ensemble.
+   * How long a follower or observer may take to connect to the leader and synchronise. A snapshot
+   * transfer may take longer as long as it makes progress. This key is required in an ensemble.
    */
   initLimitTicks: Key<number> = zooCfg('initLimit', integerValue(0, 'ticks'))
   /**
-   * How long members may be silent, and how far a learner may lag behind. Required in an ensemble.
+   * How long the leader and another member wait for each other before they drop their connection.
+   * This key is required in an ensemble.
    */
   syncLimitTicks: Key<number> = zooCfg('syncLimit', integerValue(0, 'ticks'))
-  /** Timeout for a learner to connect to the leader. 0 uses initLimit. */
+  /**
+   * How long a follower or observer tries to connect to the leader. With 0, `initLimit` applies.
+   */
   connectLimitTicks: Key<number> = zooCfg('connectToLearnerMasterLimit', integerValue(0, 'ticks'))
-  /** Quorum and election ports listen on all addresses. */
+  /** Listen on all local addresses for quorum and election connections. */
   listenOnAllIps: Key<boolean> = zooCfg('quorumListenOnAllIPs', booleanValue(false))
   /** File that holds the server, group and weight lines instead of zoo.cfg. */
   dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optional('path'))
   /**
-   * If this file starts with `1`, one of exactly two voters may continue without the other. This
-   * can lose acknowledged writes: see [two voters and an oracle](ensemble.md).
+   * Path of a file that can allow one of exactly two voters to continue without the other. This can
+   * lose acknowledged writes, so read about [oracles](ensemble.md#two-voters-and-an-oracle) first.
    */
   oraclePath: Key<string | undefined> = zooCfg('oraclePath', optional('path'))
   multiAddress: MultiAddressKeys = new MultiAddressKeys()
   election: ElectionKeys = new ElectionKeys()
   leader: LeaderKeys = new LeaderKeys()
   /**
-   * Compress synchronisation between zkcluster members. `auto` always compresses snapshots, but
-   * transactions only on links below about 200 Mbit/s. Specific to zkcluster.
+   * Compress the data that the leader sends to a zkcluster member that is catching up. `auto`
+   * always compresses snapshots, but only compresses transactions on links slower than about 200
+   * Mbit/s. Specific to zkcluster.
    */
   compression: Key<'auto' | 'always' | 'never'> = property(
     'quorum.compression',
@@ -173,18 +185,21 @@ export class QuorumKeys {
 export class QuorumTlsKeys {
   /** Use TLS between members. */
   enabled: Key<boolean> = zooCfg('sslQuorum', booleanValue(false))
-  /** Quorum and election ports accept TLS and plaintext. */
+  /** Accept both TLS and plaintext on the quorum and election ports. */
   portUnification: Key<boolean> = zooCfg('portUnification', booleanValue(false))
 }
 
 export class QuorumSaslKeys {
   /** Enable SASL authentication between members. */
   enabled: Key<boolean> = zooCfg('quorum.auth.enableSasl', booleanValue(false))
-  /** Refuse members that do not authenticate. Requires learnerRequireSasl. */
+  /** Reject members that don't authenticate. This needs `quorum.auth.learnerRequireSasl`. */
   serverRequired: Key<boolean> = zooCfg('quorum.auth.serverRequireSasl', booleanValue(false))
-  /** Authenticate to other members. Requires enableSasl. */
+  /** Log in when connecting to other members. This needs `quorum.auth.enableSasl`. */
   learnerRequired: Key<boolean> = zooCfg('quorum.auth.learnerRequireSasl', booleanValue(false))
-  /** Kerberos principal of the other members. `_HOST` stands for the host of their server line. */
+  /**
+   * Kerberos principal of the other members. `_HOST` is replaced by each member's host name from
+   * its server line.
+   */
   servicePrincipal: Key<string> = zooCfg(
     'quorum.auth.kerberos.servicePrincipal',
     text('zkquorum/localhost'),
