@@ -54,8 +54,8 @@ In the tables below, the column "where" says how you can set each key:
 | -D | You can only set the key with \`-D<key>\`. In zoo.cfg, it is ignored with a warning. |
 
 If a key is unknown, the member logs a warning and suggests a similar key. If a key appears twice,
-the last value applies. Comments must be on their own line. Integer properties can also be written in
-hexadecimal or octal. Configuration files can be in UTF-8 or UTF-16, and can have up to 1,048,576
+the last value applies. Comments must be on their own line. Integer properties can also be written
+in hexadecimal or octal. Configuration files can be in UTF-8 or UTF-16, and can have up to 1,048,576
 characters.
 
 Some of Apache's keys [have no effect](#keys-without-effect) or [are refused](#refused-keys).

@@ -43,7 +43,8 @@ ${table(Object.entries(STATE_GAUGES))}
 
 After a restore or a recovery, zxids are too large for Prometheus to store exactly.
 \`zkcluster_last_zxid\` and \`zkcluster_config_version\` are then rounded to a multiple of 16 or more.
-The alerts ZkMemberBehind and ZkConfigurationsDiffer can miss smaller differences, but the rounding causes no false alarms.
+The alerts ZkMemberBehind and ZkConfigurationsDiffer can miss smaller differences, but the
+rounding causes no false alarms.
 
 ## Additional keys in mntr
 
