@@ -3,17 +3,26 @@
  * pulled, neither end gets a signal: packets are lost, and the kernel retransmits them.
  */
 import assert from 'node:assert/strict'
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import type { Place, Route } from '../ensemble/ensemble.ts'
 import { Namespace } from '../harness/namespace.ts'
+import { within } from '../harness/wait.ts'
+import { needProgram } from '../peers/command.ts'
 
 export class Cables implements Route {
   readonly isSameForAll = true
   readonly #networks: readonly number[]
   readonly #machines = new Map<number, Namespace>()
+  readonly #delayMsOf: (id: number) => number
+  readonly #longCables: ChildProcess[] = []
   #switches: Namespace | undefined
 
-  constructor(networks: number) {
+  /** `delayMsOf`: the time that a packet takes between a machine and the switch, in one direction. */
+  constructor(networks: number, delayMsOf: (id: number) => number = () => 0) {
+    this.#delayMsOf = delayMsOf
     this.#networks = Array.from({ length: networks }, (_, i) => i + 1)
   }
 
@@ -38,7 +47,8 @@ export class Cables implements Route {
     await machine.ip('link set lo up')
     for (const network of this.#networks) {
       const name = `net${network}`
-      await machine.connect(this.#switches, cable(id, network), name, name)
+      if (this.#delayMsOf(id) > 0) await this.#layLongCable(this.#switches, id, network)
+      await machine.connect(this.#switches, cable(id, network), this.#bridge(id, network), name)
       // Static neighbour entries never expire. So the kernel does not notice a pulled cable, as
       // behind a router.
       const neighbours = places.map(
@@ -51,6 +61,30 @@ export class Cables implements Route {
       )
     }
     return machine
+  }
+
+  /** A distant machine has a switch of its own, which `long-cable.py` connects to the network. */
+  async #layLongCable(switches: Namespace, id: number, network: number): Promise<void> {
+    await needProgram('python3', ['python3'])
+    const bridge = this.#bridge(id, network)
+    const [near, far] = [`${bridge}-a`, `${bridge}-b`]
+    const script = join(import.meta.dirname, 'long-cable.py')
+    const [program, ...args] = [...switches.prefix, 'python3', script, near, far]
+    const line = spawn(program, [...args, String(this.#delayMsOf(id))], {
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
+    this.#longCables.push(line)
+    await within(once(line.stdout, 'data'), 'a long cable')
+    await switches.ip(
+      `link add ${bridge} type bridge`,
+      `link set ${bridge} up`,
+      `link set ${near} master ${bridge} up`,
+      `link set ${far} master net${network} up`,
+    )
+  }
+
+  #bridge(id: number, network: number): string {
+    return this.#delayMsOf(id) > 0 ? `site${id}-${network}` : `net${network}`
   }
 
   machine(id: number): Namespace {
@@ -74,10 +108,11 @@ export class Cables implements Route {
   }
 
   async plug(id: number, network: number = 1): Promise<void> {
-    await this.#switches?.ip(`link set ${cable(id, network)} master net${network}`)
+    await this.#switches?.ip(`link set ${cable(id, network)} master ${this.#bridge(id, network)}`)
   }
 
   stop(): void {
+    for (const line of this.#longCables) line.kill()
     for (const machine of this.#machines.values()) machine.stop()
     this.#switches?.stop()
   }

@@ -1,17 +1,19 @@
 /**
  * `npm run faults`: random faults in runs of one minute, each with its own seed, scenes with real
- * clients in partitions (test/interop/leases), or with wrong disks (test/interop/wrong-disks).
+ * clients in partitions (test/interop/leases), with wrong disks (test/interop/wrong-disks), or with
+ * failures that leave a healthy majority (outages/).
  */
 import { readOptions } from '../../../lib/base/io/options.ts'
 import type { MemberPlan } from '../ensemble/ensemble.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { checkLeases } from '../leases/check.ts'
 import { printTable } from '../wrong-disks/table.ts'
+import { checkOutages } from './outages/check.ts'
 import { runFaults } from './run.ts'
 
 const RUN_MS = 60_000
 
-const HELP = `npm run faults        a minute of random faults, then all scenes of --leases
+const HELP = `npm run faults        a minute of random faults, then all scenes of --leases and --outages
 npm run faults -- [options]
   --seed N            the first seed (from the clock)
   --minutes N         how long (1)
@@ -26,6 +28,10 @@ npm run faults -- --leases [options]
   --jobs N            how many scenes run at a time (4)
   --sessions          prints the table of sessions also for a scene that passes
   --code FOLDER       runs the members of another checkout
+npm run faults -- --outages [options]
+  --only NAME,...     only these scenes; an unknown name prints the list
+  --peer KIND,...     ours, apache (ours,apache)
+  --repeat N          how often each scene is played (1)
 npm run faults -- --wrong-disks [options]
   --seed N            (from the clock)
   --members N         how many voters (3)
@@ -42,6 +48,7 @@ const options = readOptions(HELP, {
   members: '',
   'wrong-disks': false,
   leases: false,
+  outages: false,
   plays: 3,
   jobs: 4,
   sessions: false,
@@ -59,6 +66,7 @@ if (options['wrong-disks']) {
 }
 
 if (options.leases) process.exit((await checkLeases(options)) ? 0 : 1)
+if (options.outages) process.exit((await checkOutages(options)) ? 0 : 1)
 
 const members = (options.members || 'ours,ours,ours,ours:observer').split(',').map(memberPlan)
 const endMs = performance.now() + options.minutes * 60_000
@@ -71,8 +79,11 @@ for (let { seed } = options; performance.now() < endMs; seed++) {
 
 if (process.argv.length === 2) {
   const obstacle = checkNamespaceSupport()
-  if (obstacle === undefined) process.exit((await checkLeases(options)) ? 0 : 1)
-  process.stdout.write(`The scenes of --leases did not run: ${obstacle}\n`)
+  if (obstacle === undefined) {
+    const results = [await checkLeases(options), await checkOutages(options)]
+    process.exit(results.includes(false) ? 1 : 0)
+  }
+  process.stdout.write(`The scenes of --leases and --outages did not run: ${obstacle}\n`)
 }
 
 function memberPlan(text: string): MemberPlan {

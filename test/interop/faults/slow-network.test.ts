@@ -10,6 +10,7 @@ import { APACHE, Ensemble, type MemberPlan, OURS } from '../ensemble/ensemble.ts
 import { skipBecause } from '../harness/capabilities.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
+import { rejectedIpv6, slowTls } from './outages/scenes.ts'
 import { SlowNetwork, type Slowness } from './slow-network.ts'
 
 const CASES: readonly (readonly [string, Slowness, readonly MemberPlan[]])[] = [
@@ -66,3 +67,14 @@ void test('two voters that call each other at once elect a leader, with TLS and 
     }
   })
 })
+
+// `npm run faults -- --outages` also checks the length of these pauses.
+for (const outage of [rejectedIpv6, slowTls]) {
+  void test(`writes resume without a misleading warning: ${outage.description}`, {
+    skip,
+  }, async () => {
+    const { pauseMs, needless } = await outage.play('ours')
+    assert.ok(Number.isFinite(pauseMs), 'writes resume')
+    assert.deepEqual(needless, [])
+  })
+}

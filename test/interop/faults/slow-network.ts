@@ -58,15 +58,18 @@ export class SlowNetwork implements Route {
     return [{ host: `zk${id}.test`, quorumPort: ports.quorum, electionPort: ports.election }]
   }
 
-  /** Only the member's own mount namespace sees the names. */
   prefixOf(): readonly string[] {
-    const script = 'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"'
-    const withHosts = ['unshare', '--mount', 'sh', '-c', script, this.#hostsFile]
-    return [...(this.#namespace?.prefix ?? []), ...withHosts]
+    return [...(this.#namespace?.prefix ?? []), ...withHostsFile(this.#hostsFile)]
   }
 
   stop(): void {
     this.#line?.kill()
     this.#namespace?.stop()
   }
+}
+
+/** The arguments before a command that sees this file as /etc/hosts, in a mount namespace of its own. */
+export function withHostsFile(path: string): readonly string[] {
+  const script = 'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"'
+  return ['unshare', '--mount', 'sh', '-c', script, path]
 }
