@@ -1,4 +1,4 @@
-/** The system's resolver behind the process's cache of members' names (`node/links/name-cache.ts`). */
+/** The system's resolver, behind one cache for the process (`node/links/name-cache.ts`). */
 import dns from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { NameCache } from '../../links/name-cache.ts'

@@ -20,7 +20,7 @@ export class Cables implements Route {
   readonly #longCables: ChildProcess[] = []
   #switches: Namespace | undefined
 
-  /** `delayMsOf`: the time that a packet takes between a machine and the switch, in one direction. */
+  /** `delayMsOf`: how long a packet takes from a machine to the switch, or the other way. */
   constructor(networks: number, delayMsOf: (id: number) => number = () => 0) {
     this.#delayMsOf = delayMsOf
     this.#networks = Array.from({ length: networks }, (_, i) => i + 1)

@@ -68,7 +68,7 @@ export class SlowNetwork implements Route {
   }
 }
 
-/** The arguments before a command that sees this file as /etc/hosts, in a mount namespace of its own. */
+/** The arguments before a command, so that only this command sees the file as /etc/hosts. */
 export function withHostsFile(path: string): readonly string[] {
   const script = 'mount --bind "$0" /etc/hosts && RESOLV_MULTI=on exec "$@"'
   return ['unshare', '--mount', 'sh', '-c', script, path]

@@ -1,4 +1,4 @@
-/** The sockets and the resolver of one process, as the production code in `node/links` needs them. */
+/** The sockets and the resolver of one process, for the production code in `node/links`. */
 import type { Timers } from '../../../lib/base/ports.ts'
 import { NameCache } from '../../../node/links/name-cache.ts'
 import type { Connection, Lookup, Transport } from '../../../node/links/ports.ts'

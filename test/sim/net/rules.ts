@@ -8,7 +8,7 @@ export type AddressKind = 'main' | 'spare' | 'ipv6'
 
 /**
  * - `drop`: packets vanish. TCP retransmits after ever longer pauses, so data may arrive long after
- *   the rule has ended. The opposite direction soon stalls too, because it gets no acknowledgements.
+ *   the rule has ended. The opposite direction soon stalls too, for lack of acknowledgements.
  * - `cut`: packets wait, and arrive as soon as the rule ends. The opposite direction keeps working.
  *   Scenes use this to control exactly who hears what.
  * - `reject`: a firewall near the sender refuses new connections, and resets the sender's end of an
