@@ -5,7 +5,7 @@
 
 import type { Audit } from '../lib/base/audit.ts'
 import { type Metrics, makeMetrics } from '../lib/base/metrics.ts'
-import type { Clock, Crc32, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
+import type { Clock, Crc32, EventLoop, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
 import type { ShedRequest } from '../lib/base/rebalance.ts'
 import { Slices } from '../lib/base/slices.ts'
 import type { Acceptor } from '../lib/kerberos/ports.ts'
@@ -56,6 +56,8 @@ export interface ServerPorts {
   readonly compression: Compression
   readonly clock: Clock
   readonly timers: Timers
+  /** Absent: requests take no time, so none waits for its turn. */
+  readonly loop?: EventLoop
   readonly random: Random
   readonly hash: Hash
   /** Faster than the built-in CRC for long values. */

@@ -33,10 +33,19 @@ export interface Timers {
   soon(callback: () => void): void
   /**
    * As `soon`, but a callback that is requested within a callback runs after further I/O events.
-   * Where it is absent, `after(0)` does that without a pause. On a busy member, the callback also
-   * waits for the requests that clients have sent until now.
+   * Where it is absent, `after(0)` does that without a pause.
    */
   nextRound?(callback: () => void): void
+}
+
+/** The event loop, as seen by the queue that shares its time among clients. */
+export interface EventLoop
+  extends Pick<Clock, 'monotonicMs'>,
+    Required<Pick<Timers, 'soon' | 'nextRound'>> {
+  /** The CPU time of the process. A container with a small CPU limit stands still most of the time. */
+  cpuMs(): number
+  /** Grows in each round that accepts a connection on any port. More may be waiting then. */
+  acceptedCount(): number
 }
 
 /** Every digest that both Java and Node.js have. */

@@ -64,6 +64,12 @@ export class FrameCutter {
    * `close`.
    */
   push(chunk: Uint8Array): void {
+    const from = this.offer(chunk)
+    if (from < chunk.length) this.#keep(chunk, from, chunk.length)
+  }
+
+  /** As `push`, but leaves what follows a pause to the caller. Returns the number of bytes taken. */
+  offer(chunk: Uint8Array): number {
     let from = 0
     // Completes the incomplete frame with a copy of only the missing bytes. Later frames stay in
     // place.
@@ -74,7 +80,15 @@ export class FrameCutter {
       if (from === chunk.length || this.#lacking() === 0) this.#cutKept()
     }
     if (!this.#paused) from = this.#cut(chunk, from, chunk.length)
+    if (this.#paused && !this.#over) return from
     if (!this.#over && from < chunk.length) this.#keep(chunk, from, chunk.length)
+    return chunk.length
+  }
+
+  /** Whether a frame may be complete once these bytes are added. */
+  hasFrameWith(chunk: Uint8Array = EMPTY): boolean {
+    if (this.#keptLength > 0 || chunk.length < 4) return chunk.length >= this.#lacking()
+    return chunk.length >= 4 + intAt(chunk, 0)
   }
 
   /**

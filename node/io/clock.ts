@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto'
-import type { Alarm, Clock, Random, Timers } from '../../lib/base/ports.ts'
-import { ClientWork } from './net/client-work.ts'
+import type { Alarm, Clock, EventLoop, Random, Timers } from '../../lib/base/ports.ts'
 
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
@@ -23,19 +22,30 @@ export const systemTimers: Timers = {
     return cancelling(setInterval(callback, Math.min(ms, LONGEST_MS)), clearInterval)
   },
   soon,
-  nextRound: callback => void setImmediate(() => CLIENT_WORK.run(callback)),
+  nextRound,
 }
 
-function cpuMs(): number {
-  const { user, system } = process.cpuUsage()
-  return (user + system) / 1000
+let acceptedCount = 0
+
+/** A port has accepted a connection, so more may be waiting in its backlog. */
+export function countNewConnection(): void {
+  acceptedCount++
 }
 
-/** One for the process, because all ports share the event loop. */
-export const CLIENT_WORK: ClientWork = new ClientWork(
-  { ...systemClock, cpuMs },
-  { soon, afterNextPoll: callback => void setImmediate(callback) },
-)
+export const systemLoop: EventLoop = {
+  monotonicMs: () => performance.now(),
+  cpuMs: () => {
+    const { user, system } = process.cpuUsage()
+    return (user + system) / 1000
+  },
+  acceptedCount: () => acceptedCount,
+  soon,
+  nextRound,
+}
+
+function nextRound(callback: () => void): void {
+  setImmediate(callback)
+}
 
 const forRoundEnd: (() => void)[] = []
 

@@ -16,7 +16,7 @@ import { updateConfinements } from '../pipeline/confinement.ts'
 import { Server } from '../server.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { adviceFor, StorageError } from '../storage/storage-error.ts'
-import { systemClock, systemRandom, systemTimers } from './clock.ts'
+import { systemClock, systemLoop, systemRandom, systemTimers } from './clock.ts'
 import { connectCommand } from './dev/connect-command.ts'
 import { configFilesOf } from './disk/config-files.ts'
 import { DirectoryLocks } from './disk/directory-lock.ts'
@@ -121,6 +121,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     compression: zlibCompression,
     clock: systemClock,
     timers: systemTimers,
+    loop: systemLoop,
     random: systemRandom,
     hash: systemHash,
     crc32: systemCrc32,

@@ -6,7 +6,7 @@ import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { ANY_FIELD, Reader } from '../../lib/wire/reader.ts'
+import { ANY_FIELD, intAt, Reader } from '../../lib/wire/reader.ts'
 import { readTxn, type SingleTxn, type Txn, type TxnBody } from '../../lib/wire/records/txn.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Applied } from '../tree/database.ts'
@@ -25,7 +25,7 @@ import {
 } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
-import { frameNeedsNextRound, nextNeedsRoom, serveDeferred } from './receive.ts'
+import { nextNeedsRoom, REQUESTS_PER_CHECK, serveDeferred } from './receive.ts'
 import { beginReply, countReply, endReply, observeLatency, sendHeader } from './replies.ts'
 import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 
@@ -212,14 +212,25 @@ function answer(
 
 /**
  * Answers the requests behind a write, up to the next write. Stops early if the client does not
- * read its replies, if there is no room for a large reply, or if a request took long.
+ * read its replies, if there is no room for a large reply, or if other clients come first.
+ * `isItsTurn`: the first request does not wait for other clients.
  */
-export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
+export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTurn = false): void {
   const { limits } = pipeline
   let mayHold: boolean | undefined
+  let count = 0
   for (let next = connection.waiting.peek(); next !== undefined; next = connection.waiting.peek()) {
     if (next.waits === 'commit' || next.waits === 'forwarded') return
     if (next.waits === 'sync' && !next.isAnswered) return
+    const isCheckDue =
+      ++count % REQUESTS_PER_CHECK === 0 || (isLong(next) && (count > 1 || !isItsTurn))
+    if (
+      isCheckDue &&
+      next.waits === 'turn' &&
+      (mayHold ??= isWithoutWrites(pipeline, connection))
+    ) {
+      if (connection.yieldIfBusy()) return
+    }
     const needsRoom = nextNeedsRoom(pipeline, connection)
     if (needsRoom && (mayHold ??= isWithoutWrites(pipeline, connection))) {
       limits.hold(connection)
@@ -235,22 +246,24 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection): void {
     }
     if (connection.isDropped) pipeline.memory.endDropped()
     if (!connection.isOpen) return
-    const following = limits.isRoundOver ? connection.waiting.peek() : undefined
-    const isLong = following?.waits === 'turn' && frameNeedsNextRound(pipeline, following.bytes)
-    const mustWait = isLong || isUnread(connection)
-    if (mustWait && (mayHold ??= isWithoutWrites(pipeline, connection))) {
+    if (isUnread(connection) && (mayHold ??= isWithoutWrites(pipeline, connection))) {
       limits.hold(connection)
       return
     }
   }
 }
 
+function isLong(request: Waiting): boolean {
+  return request.waits === 'turn' && operationOf(intAt(request.bytes, 4))?.mayTakeLong === true
+}
+
 /**
- * Whether the remaining requests can wait until the client has read its replies. They cannot if a
- * write is among them: it may be applied before, and replies leave in order.
+ * Whether the remaining requests can wait. They cannot if a write is among them: it may be applied
+ * before, and replies leave in order.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
-  if (limits.throttled.has(connection)) return false
+  // These writes join the others later: `SessionCloser` may put a closeSession off.
+  if (limits.throttled.has(connection) || connection.session?.isClosing === true) return false
   const { waiting } = connection
   for (let i = 0; i < waiting.length; i++) {
     const { waits } = waiting.at(i)!

@@ -15,6 +15,7 @@ import type { AnyPath } from '../tree/encoded-path.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
+import { type FairQueue, Usage } from './fair-queue.ts'
 import { ReadAhead } from './limits/read-ahead.ts'
 import type { Holder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
@@ -22,12 +23,11 @@ import type { Ranking } from './observe/ranking.ts'
 import { Output, type OutputOwner } from './output.ts'
 import { Pause } from './pause.ts'
 import type { Waiting } from './request.ts'
+import type { Traffic } from './traffic.ts'
 import type { TurnTime } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
-  /** Returns true if other clients wait. The transport then calls `Pipeline.drained` after them. */
-  yieldIfBusy?(): boolean
   /** Sends bytes[0, length). True when the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
   /**
@@ -78,6 +78,8 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly watches: Watches
   readonly schemes: Schemes
   readonly ranking: Ranking
+  readonly traffic: Pick<Traffic, 'notified'>
+  readonly queue: FairQueue<Connection>
   readonly limits: {
     /** The size of its request that waits to be taken. */
     throttledBytes(connection: Connection): number
@@ -95,7 +97,8 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   closed(connection: Connection, reason: string, isRefused: boolean): void
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
-  turn(work: () => void): void
+  /** The connection may be able to continue. It is served at once, or in its turn. */
+  wake(connection: Connection): void
   /** Restarts the timeout of the session. */
   touch(connection: Connection, session: Session): void
   /** As FrameHandler, with the connection. */
@@ -103,13 +106,10 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
 }
 
-/** The share of the member's time that a connection is using (`limits/shares.ts`). */
-class Share {
-  beganMs: number = Number.NaN
-  turnMs: number = Number.NaN
-  cameAtMs: number = Number.NaN
-}
-
+/** When this much of a client waits for its turn, the member stops reading from its socket. */
+export const QUEUED_MAX_BYTES: number = 32 << 10
+/** The memory of a chunk besides its bytes. */
+const CHUNK_BYTES = 256
 /** Notifications above this size are sent before the turn ends. */
 const EVENTS_LEAVE_BYTES = 64 << 10
 
@@ -170,13 +170,18 @@ export class Connection implements Watcher, FrameHandler, Holder {
   readonly output: Output<Connection>
   /** Set by `drop`. */
   isDropped = false
-  readonly share: Share = new Share()
+  /** The reason why its socket is gone, if it still waits for a last turn. */
+  brokenBy: string | undefined = undefined
+  readonly usage: Usage = new Usage()
   /** The weight of its heavy requests in flight (`Limits.weigh`). */
   weight = 0
   /** A set of `Pause` bits. */
   #pauses = 0
   #isSocketPaused = false
-  /** Set while it holds bytes. They follow those in the cutter. */
+  /** Bytes that wait for the connection's turn, and their memory. They follow those in the cutter. */
+  #chunks: Uint8Array[] | undefined = undefined
+  #chunkBytes = 0
+  /** Set while it holds bytes. They follow the chunks. */
   #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
   readonly #cutter: FrameCutter
@@ -215,7 +220,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** Received bytes that wait until frames are taken again. */
   get unreadBytes(): number {
-    return this.#cutter.waitingBytes + (this.#readAhead?.bytes ?? 0)
+    return this.#cutter.waitingBytes + this.#chunkBytes + (this.#readAhead?.bytes ?? 0)
   }
 
   addId(id: Id): void {
@@ -224,15 +229,34 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.idBytes += ID_BYTES + id.id.length
   }
 
-  /** Bytes from the socket. */
-  receive(chunk: Uint8Array): void {
+  /**
+   * Bytes from the socket, which may be kept without a copy. A ConnectRequest, a four-letter word
+   * and the first parts of a long request never wait for a turn.
+   */
+  receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
-    if (this.#readAhead === undefined && (this.#pauses === 0 || this.#isSocketPaused)) {
-      this.#cutter.push(chunk)
-      return
+    if (this.#chunks === undefined) this.cameAtMs = cameAtMs
+    const isBlocked = this.isPausedExceptFor(Pause.turn)
+    if (this.#readAhead !== undefined || (isBlocked && !this.#isSocketPaused)) {
+      this.#readAhead ??= new ReadAhead()
+      this.#readAhead.add(chunk, this.#takenBytes)
+      this.adjustReading()
+    } else if (this.#chunks !== undefined || this.isQueued) this.#keepChunk(chunk)
+    else if (hasTime || isBlocked || !this.#hasRequestWith(chunk)) this.#cutter.push(chunk)
+    else {
+      this.#keepChunk(chunk)
+      this.awaitTurn()
     }
-    this.#readAhead ??= new ReadAhead()
-    this.#readAhead.add(chunk, this.#takenBytes)
+  }
+
+  #hasRequestWith(chunk?: Uint8Array): boolean {
+    return this.phase === Phase.attached && this.#cutter.hasFrameWith(chunk)
+  }
+
+  #keepChunk(chunk: Uint8Array): void {
+    if (this.#chunks === undefined) this.#chunks = [chunk]
+    else this.#chunks.push(chunk)
+    this.#chunkBytes += chunk.length + CHUNK_BYTES
     this.adjustReading()
   }
 
@@ -251,23 +275,46 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** Takes frames again after `onFrame` returned false, unless the connection is paused. */
   resumeFrames(): void {
+    this.#owner.wake(this)
+  }
+
+  /** Executes the requests that have arrived, until the connection has to pause. */
+  takeFrames(): void {
     if (!this.isOpen || this.isPaused || this.phase === Phase.attaching) return
-    this.#cutter.resume()
-    while (this.#readAhead !== undefined && !this.#cutter.isPaused) {
+    const cutter = this.#cutter
+    cutter.resume()
+    while (this.#chunks !== undefined && !cutter.isPaused) this.#takeChunk(this.#chunks)
+    while (this.#readAhead !== undefined && !cutter.isPaused) {
       const chunk = this.#readAhead.take()
       if (this.#readAhead.bytes === 0) this.#readAhead = undefined
-      this.#cutter.push(chunk)
+      cutter.push(chunk)
     }
-    if (this.#isHungUp) this.hangUp()
+    if (this.#isHungUp && !cutter.isPaused) this.close('the client closed its side')
+  }
+
+  #takeChunk(chunks: Uint8Array[]): void {
+    const chunk = chunks[0]!
+    const takenBytes = this.#cutter.offer(chunk)
+    if (!this.isOpen) return
+    this.#chunkBytes -= takenBytes
+    if (takenBytes < chunk.length) {
+      chunks[0] = chunk.subarray(takenBytes)
+      return
+    }
+    chunks.shift()
+    this.#chunkBytes -= CHUNK_BYTES
+    // The remaining chunks came later. Otherwise the latency of a flood would grow without end.
+    this.cameAtMs = Math.max(this.cameAtMs, this.heardAtMs)
+    if (chunks.length === 0) this.#chunks = undefined
   }
 
   /**
-   * The client closed its side. The connection ends once all frames that arrived before are
-   * taken.
+   * The client closed its side. The connection ends once all frames that arrived before are taken.
+   * That needs a turn, because thousands of clients may leave together.
    */
   hangUp(): void {
     this.#isHungUp = true
-    if (!this.#cutter.isPaused) this.close('the client closed its side')
+    if (!this.#cutter.isPaused && !this.yieldIfBusy()) this.close('the client closed its side')
   }
 
   get isHungUp(): boolean {
@@ -281,18 +328,44 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#cutter.pause()
   }
 
-  /** If this was the last reason, the requests that have arrived meanwhile are taken at once. */
+  /** If this was the last reason, the requests that have arrived meanwhile are taken. */
   resume(reason: Pause): void {
     if (!this.isPausedFor(reason)) return
-    this.#pauses &= ~reason
+    this.clearPause(reason)
+    this.#owner.wake(this)
     this.adjustReading()
-    if (this.isPaused || !this.isOpen) return
-    this.#owner.turn(() => this.resumeFrames())
+  }
+
+  /** As `resume`, for a caller that continues with `takeFrames` and `adjustReading`. */
+  clearPause(reason: Pause): void {
+    this.#pauses &= ~reason
+  }
+
+  get isQueued(): boolean {
+    return this.isPausedFor(Pause.turn)
+  }
+
+  /** Returns true if its further work has to wait for its next turn, which it then gets. */
+  yieldIfBusy(): boolean {
+    if (!this.isQueued && this.isOpen && !this.#owner.queue.hasTime()) this.awaitTurn()
+    return this.isQueued
+  }
+
+  awaitTurn(): void {
+    this.#owner.queue.add(this, this.#chunkBytes)
+    this.pause(Pause.turn)
+  }
+
+  /** Whether requests or replies are left that need the member's time. */
+  get hasWork(): boolean {
+    if (this.#chunks !== undefined || this.#readAhead !== undefined) return true
+    return this.waiting.peek()?.waits === 'turn' || this.hasLongReply || this.#hasRequestWith()
   }
 
   /** The socket of a paused connection is paused too, unless the member has to read ahead. */
   adjustReading(): void {
-    const mustPause = this.isPaused && !this.#mayReadAhead
+    const isFull = this.isQueued && this.unreadBytes >= QUEUED_MAX_BYTES
+    const mustPause = (isFull || this.isPausedExceptFor(Pause.turn)) && !this.#mayReadAhead
     if (mustPause === this.#isSocketPaused || !this.isOpen) return
     this.#isSocketPaused = mustPause
     if (mustPause) this.transport.pause()
@@ -303,7 +376,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
     if (this.#readAhead?.hasCredit === true) return true
-    if (this.#pauses !== Pause.backPressure || this.session === undefined) return false
+    if ((this.#pauses & ~Pause.turn) !== Pause.backPressure) return false
+    if (this.session === undefined) return false
     if (this.socketBytes() < SMALL_OUTPUT_BYTES || !this.#owner.memory.mayReadAhead) return false
     return this.#readAhead?.isFull(this.#takenBytes) !== true
   }
@@ -314,6 +388,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   #closeInput(): void {
     this.#cutter.close()
+    this.#chunks = undefined
+    this.#chunkBytes = 0
     this.#readAhead?.close()
     this.#readAhead = undefined
   }
@@ -348,12 +424,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   onSignOfLife(): void {
-    // On a busy member, pings also wait behind the large reads of other clients.
-    const isQueued = !this.isPaused && (this.transport.unreadBytes?.() ?? 0) > 0
-    if (!isQueued && !this.isPausedFor(Pause.backPressure)) return
+    if (!this.isPausedFor(Pause.backPressure)) return
     this.heardAtMs = this.#owner.time.nowMs
-    // Otherwise `Shares` would take this for the next chunk, and charge it the whole wait.
-    this.share.cameAtMs = Number.NaN
     this.keepSession()
   }
 
@@ -364,7 +436,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return nowMs - this.heardAtMs >= timeoutMs * SILENT_PART ? timeoutMs : undefined
   }
 
-  /** Stands in for the client's pings, which the member does not execute during back-pressure. */
+  /** Stands in for the client's pings, which the member does not execute while it has to wait. */
   keepSession(): void {
     const { session } = this
     if (session === undefined || session.isGone || !this.isOpen) return
@@ -382,6 +454,12 @@ export class Connection implements Watcher, FrameHandler, Holder {
     // lets the clients read meanwhile.
     if (output.length > EVENTS_LEAVE_BYTES) output.flush()
     else output.flushIfLarge()
+  }
+
+  /** As `notify`, for an event that the client has missed while it was disconnected. */
+  catchUp(frame: Uint8Array, length: number): void {
+    this.#owner.traffic.notified(1, length - 4)
+    this.notify(frame, length)
   }
 
   mayRead(acl: readonly Acl[]): boolean {

@@ -107,6 +107,7 @@ export function adoptSessions(pipeline: Pipeline): void {
 export function expireSessions(pipeline: Pipeline): number {
   const { config, ports, role } = pipeline
   const { global, local } = pipeline.sessions
+  pipeline.keepWaitingSessions()
   const nowMs = ports.clock.monotonicMs()
   const marginMs = expiryMarginMs(config.tickTimeMs)
   const waitMs = config.sessions.hasLockGuarantee ? marginMs : 0

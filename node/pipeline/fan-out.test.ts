@@ -2,18 +2,20 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { TestMember } from './testing/member.ts'
+import { TimedMember } from './testing/loop.ts'
 
 function notify(count: number, isBusy: boolean) {
-  const member = new TestMember()
-  const connect = () => Object.assign(member.connect(), { yieldIfBusy: () => isBusy })
+  const member = new TimedMember()
+  const connect = () => member.connect()
   const writer = connect()
   const watchers = Array.from({ length: count }, connect)
   for (const each of watchers) for (const path of ['/a', '/b']) each.read(OpCode.exists, path, true)
   writer.create('/a')
-  member.settle()
+  writer.create('/b')
+  if (isBusy) member.useUpSlice()
+  member.durable(1)
   assert.equal(writer.replies.length, 1, 'a reply is never postponed')
-  return { member, writer, waiting: watchers.filter(({ events }) => events.length === 0) }
+  return { member, waiting: watchers.filter(({ events }) => events.length === 0) }
 }
 
 test('notifications wait only if there are many and the member is busy', () => {
@@ -23,19 +25,18 @@ test('notifications wait only if there are many and the member is busy', () => {
 })
 
 test('postponed notifications leave together and in order when their turn comes', () => {
-  const { member, writer, waiting } = notify(40, true)
-  writer.create('/b')
+  const { member, waiting } = notify(40, true)
   member.settle()
-  for (const client of waiting) {
-    assert.equal(client.events.length, 0)
-    member.pipeline.drained(client.connection)
-    assert.match(client.events.join(), /^1 \/a \d+,1 \/b \d+$/)
-  }
+  for (const client of waiting) assert.equal(client.events.length, 0)
+  member.finish()
+  for (const client of waiting) assert.match(client.events.join(), /^1 \/a \d+,1 \/b \d+$/)
 })
 
 test('a postponed notification comes before a reply that shows the change', () => {
-  const client = notify(40, true).waiting[0]!
+  const { member, waiting } = notify(40, true)
+  const client = waiting[0]!
   client.read(OpCode.exists, '/a')
+  member.loop.runUntilIdle()
   assert.deepEqual(
     client.received.slice(2).map(({ kind }) => kind),
     ['event', 'reply'],
@@ -47,26 +48,24 @@ test('a postponed notification is withheld if the member has lost its lease mean
   const client = waiting[0]!
   const { pipeline } = member
   pipeline.gate.close()
-  pipeline.drained(client.connection)
+  member.loop.runUntilIdle()
   assert.equal(client.events.length, 0)
   pipeline.turn(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
   assert.equal(client.events.length, 1)
 })
 
 test('large replies behind the writes of many clients are sent in turns', () => {
-  const member = new TestMember()
+  const member = new TimedMember()
   const clients = Array.from({ length: 40 }, () => member.connect())
   clients[0]!.create('/large', new Uint8Array(70_000))
   for (const client of clients) {
-    Object.assign(client, { yieldIfBusy: () => true })
     client.setData('/', null)
     client.read(OpCode.getData, '/large')
   }
+  member.useUpSlice()
   member.settle()
   assert.equal(clients.filter(({ receivedBytes }) => receivedBytes > 1000).length, 16)
-  for (const client of clients) {
-    while (client.connection.hasLongReply) client.drain()
-    assert.ok(client.last.body.length > 70_000)
-  }
+  member.finish()
+  for (const client of clients) assert.ok(client.last.body.length > 70_000)
   member.checkQuiet()
 })

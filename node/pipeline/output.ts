@@ -24,7 +24,11 @@ export const STREAM_BYTES = 1024
 interface Sink {
   send(bytes: Uint8Array, length: number): boolean
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
-  yieldIfBusy?(): boolean
+}
+
+interface Receiver extends Holder {
+  /** Returns true if other clients come first. `sendQueued` or `endPostponement` follows then. */
+  yieldIfBusy(): boolean
 }
 
 export interface OutputOwner<Client> {
@@ -43,7 +47,7 @@ interface Insert {
   readonly stream: Stream
 }
 
-export class Output<Client extends Holder> {
+export class Output<Client extends Receiver> {
   readonly #owner: OutputOwner<Client>
   readonly #client: Client
   readonly #sink: Sink
@@ -138,20 +142,23 @@ export class Output<Client extends Holder> {
     this.#eventBytes += length
   }
 
+  get hasOnlyEvents(): boolean {
+    return this.#eventBytes > 0 && this.#eventBytes === this.length
+  }
+
   get isPostponed(): boolean {
     return this.#isPostponed
   }
 
   /**
-   * Lets notifications wait if the member is busy, and returns whether they do. Later ones join
-   * them, and a reply takes them along, so their order stays the same.
+   * Lets a buffer with only notifications wait if the member is busy, and returns whether it does.
+   * Later ones join them, and a reply takes them along, so their order stays the same.
    */
   postponeIfBusy(): boolean {
-    const hasOnlyEvents = this.#eventBytes > 0 && this.#eventBytes === this.length
-    if (!hasOnlyEvents || this.#queue !== undefined || this.#isClosed) return false
-    // Its turn would count as a sign of life, which a client that does not read must not get.
+    if (this.#queue !== undefined || this.#isClosed) return false
+    // The output of a client that does not read must count towards its limit at once.
     if (this.#client.socketBytes() > SMALL_OUTPUT_BYTES) return false
-    return (this.#isPostponed = this.#sink.yieldIfBusy?.() === true)
+    return (this.#isPostponed = this.#client.yieldIfBusy())
   }
 
   endPostponement(): void {
@@ -210,7 +217,7 @@ export class Output<Client extends Holder> {
     while (this.#passedBytes > 0) {
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
       if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
-      if (this.#passedBytes > 0 && this.#sink.yieldIfBusy?.() === true) break
+      if (this.#passedBytes > 0 && this.#client.yieldIfBusy()) break
     }
   }
 
@@ -285,7 +292,7 @@ export class Output<Client extends Holder> {
     if (gate.tryOpen(this.#client, this.#withholdsReply)) this.#passGate()
     memory.charge(streamsBytes)
     const mayWait = streamsBytes > 0 && outputs.isCrowded && this.#client.socketBytes() === 0
-    if (!mayWait || this.#sink.yieldIfBusy?.() !== true) this.sendQueued()
+    if (!mayWait || !this.#client.yieldIfBusy()) this.sendQueued()
   }
 
   /** A borrowed buffer may be far larger than its content, so the queue does not keep it. */

@@ -5,8 +5,8 @@
 export const Pause = {
   /** See `Limits.mustHold`. */
   backPressure: 1,
-  /** It has used its share of this round of the event loop. */
-  share: 2,
+  /** It is in the `FairQueue`. */
+  turn: 2,
   /** Its session is above `session.maxRequestsPerSecond`. */
   requestRate: 4,
   /** It writes too fast for a voter that is catching up. */

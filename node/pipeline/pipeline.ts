@@ -22,12 +22,14 @@ import {
   type Remote,
   type Transport,
 } from './connection.ts'
+import { FairQueue, TIMELESS_LOOP } from './fair-queue.ts'
 import { Limits } from './limits/limits.ts'
-import { limitUnread } from './limits/unread-replies.ts'
+import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
 import { Ranking } from './observe/ranking.ts'
 import { SlowRequests } from './observe/slow-requests.ts'
 import type { WriteOperation } from './ops/operation.ts'
+import { Pause } from './pause.ts'
 import type { PipelinePorts, Proposals } from './ports.ts'
 import type { OpenSyncOf, WriteRequest } from './request.ts'
 import { SendGate } from './send-gate.ts'
@@ -89,8 +91,10 @@ export interface Stages {
   ) => boolean
   /** Asks the leader whether a session lives, without moving it. */
   readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
-  /** A turn ends: resumes connections that need not be held back any more. */
-  readonly release: (pipeline: Pipeline, subject: Connection | undefined) => void
+  /** Does the pending work of a connection. */
+  readonly serve: (pipeline: Pipeline, connection: Connection) => void
+  /** A turn ends: wakes those of these connections that need not be held back any more. */
+  readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
 
 /** Decides when a session ends (`session-closer.ts`). */
@@ -130,6 +134,8 @@ export class Pipeline implements ConnectionOwner {
   readonly gate: SendGate
   /** The gate has a question for the leader that has not left yet. */
   #hasAsked = false
+  /** Connections that have work, and wait for their turn. */
+  readonly queue: FairQueue<Connection>
   /** Back-pressure. */
   readonly limits: Limits
   readonly memory: MemoryBudget
@@ -152,12 +158,12 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
-  /** Set if this turn only handles the input or output of one connection. */
-  #subject: Connection | undefined = undefined
+  /** The memory was reviewed, and the connections held back have not been checked since. */
+  #isReviewed = false
   /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
-  readonly sentToLeader: SentToLeader = new SentToLeader()
+  readonly sentToLeader: SentToLeader = new SentToLeader(() => this.keepWaitingSessions())
   /** On a leader: the unconfirmed syncs of its own clients, by token. */
   readonly leaderSyncs: Map<number, OpenSyncOf> = new Map()
   nextSyncToken = 1
@@ -189,6 +195,7 @@ export class Pipeline implements ConnectionOwner {
     this.audit = ports.audit ?? NO_AUDIT
     this.time = new TurnTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
+    this.queue = new FairQueue(ports.loop ?? TIMELESS_LOOP, this.#takeTurn)
     this.gate = new SendGate(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
@@ -263,13 +270,14 @@ export class Pipeline implements ConnectionOwner {
 
   /** Bytes from a client; `cameAtMs` says when they arrived. */
   receive(connection: Connection, chunk: Uint8Array, cameAtMs?: number): void {
-    this.time.begin()
-    this.#subject = connection
-    connection.heardAtMs = this.time.nowMs
-    connection.cameAtMs = cameAtMs ?? this.time.nowMs
+    const { queue, time } = this
+    time.begin()
+    connection.heardAtMs = time.nowMs
     this.metrics.bytes_received_count.value += chunk.length
     try {
-      connection.receive(chunk)
+      const { received } = connection.stats
+      connection.receive(chunk, cameAtMs ?? time.nowMs, queue.begin(connection))
+      queue.end(connection.stats.received !== received)
       this.limits.holdIfFlooded(connection)
       this.memory.charge(chunk.length)
     } finally {
@@ -277,34 +285,55 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** The operating system has taken the pending output of this connection, or its turn has come. */
+  /** The operating system has taken the pending output of this connection. */
   drained(connection: Connection): void {
-    const { output } = connection
-    output.releaseSent()
-    const isDue = connection.hasLongReply || this.limits.heldBack.has(connection)
-    if (!isDue && !output.isPostponed) return
-    if (!this.time.isInTurn) this.#subject = connection
+    connection.output.releaseSent()
+    if (!connection.hasLongReply && !connection.isPausedFor(Pause.backPressure)) return
     this.turn(() => {
-      if (output.isPostponed) output.endPostponement()
-      if (!isDue) return
       connection.onSignOfLife()
-      connection.continueLongReply()
+      this.wake(connection)
     })
+  }
+
+  /** The socket is gone. Requests that came before, such as a closeSession, get a last turn. */
+  broke(connection: Connection, reason: string): void {
+    if (connection.isQueued) connection.brokenBy ??= reason
+    else this.turn(() => connection.close(reason))
+  }
+
+  wake(connection: Connection): void {
+    if (connection.isQueued || (connection.hasWork && connection.yieldIfBusy())) return
+    this.turn(() => this.#stages.serve(this, connection))
+  }
+
+  readonly #takeTurn = (connection: Connection): void => {
+    this.turn(() => {
+      connection.clearPause(Pause.turn)
+      this.#stages.serve(this, connection)
+      this.queue.end(true)
+      if (connection.brokenBy !== undefined) connection.close(connection.brokenBy)
+    })
+  }
+
+  onReview(): void {
+    this.#isReviewed = true
   }
 
   /** Flushed output may release connections held back; their replies are flushed as well. */
   #endTurn(): void {
-    this.proposals.flush()
-    this.#flushConnections()
-    while (this.limits.heldBack.size > 0) {
-      this.#stages.release(this, this.#subject)
+    const { limits } = this
+    for (;;) {
       this.proposals.flush()
-      if (!this.#flushConnections()) break
+      const flushed = this.#flushConnections()
+      const isReviewed = this.#isReviewed
+      this.#isReviewed = false
+      if (limits.heldBack.size === 0) break
+      if (isReviewed) limits.mayTakeThrottled = true
+      if (flushed.length === 0 && !limits.mayTakeThrottled) break
+      this.#stages.release(this, isReviewed ? [...limits.heldBack] : flushed)
     }
     if (this.#hasAsked) this.proposals.flush()
     this.#hasAsked = false
-    this.#subject = undefined
-    this.limits.endTurn()
     this.checkDigest()
     this.time.end()
     this.compactIfDue()
@@ -326,18 +355,21 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** Returns whether there was any output. */
-  #flushConnections(): boolean {
+  /** Returns the connections that had output. */
+  #flushConnections(): readonly Connection[] {
     const connections = this.outputs.take()
     for (let i = 0; i < connections.length; i++) {
       const connection = connections[i]!
-      if (i >= SENT_AT_ONCE && connection.output.postponeIfBusy()) continue
+      if (i >= SENT_AT_ONCE && connection.output.hasOnlyEvents) {
+        connection.usage.joinCrowd()
+        if (connection.output.postponeIfBusy()) continue
+      }
       connection.output.flush()
       limitUnread(connection)
       this.onFlushed?.(connection)
     }
     this.memory.endDropped()
-    return connections.length > 0
+    return connections
   }
 
   // -------------------------------------------------------------------------------- connections
@@ -361,6 +393,21 @@ export class Pipeline implements ConnectionOwner {
     }
     global.touch(session, this.time.nowMs)
     if (!session.isTouched && this.role === 'learner') this.sentToLeader.touch(session)
+  }
+
+  /**
+   * A session must not expire because this member makes its requests wait. Call this before a
+   * session's silence is judged or reported. A client that doesn't read causes its own wait.
+   */
+  keepWaitingSessions(): void {
+    const { limits, queue } = this
+    if (queue.length + limits.heldBack.size === 0) return
+    this.turn(() => {
+      for (const each of this.connections) {
+        const isHeldByMember = each.isPausedFor(Pause.backPressure) && !isUnread(each)
+        if (isHeldByMember || (each.isQueued && each.hasWork)) each.keepSession()
+      }
+    })
   }
 
   askLeader(connection: Connection, session: Session): void {

@@ -1,6 +1,6 @@
 /** What a pipeline needs of the member around it. */
 import type { Audit } from '../../lib/base/audit.ts'
-import type { Clock, Log, Random, Timers } from '../../lib/base/ports.ts'
+import type { Clock, EventLoop, Log, Random, Timers } from '../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../lib/base/slices.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
@@ -48,7 +48,9 @@ export type WordAnswer = Pieces | typeof ARGUMENT_MISSING
 export interface PipelinePorts {
   readonly ensemble?: EnsemblePort
   readonly clock: Clock
-  readonly timers: Pick<Timers, 'after' | 'nextRound'>
+  readonly timers: Pick<Timers, 'after'>
+  /** Absent: requests take no time, so none waits for its turn. */
+  readonly loop?: EventLoop
   readonly random: Random
   readonly log: Log
   readonly audit?: Audit

@@ -11,7 +11,7 @@ import { checkEagerly } from './eager-acl.ts'
 import { handleConnect } from './handshake.ts'
 import { writeWeight } from './limits/lanes.ts'
 import { admitLocalWrite, closeLocalSession } from './local-sessions.ts'
-import { isLargeRead, isShortList } from './memory/large-reads.ts'
+import { isLargeRead } from './memory/large-reads.ts'
 import { WAITS_FOR } from './observe/slow-requests.ts'
 import type { Operation, WriteOperation } from './ops/operation.ts'
 import { operationOf } from './ops/table.ts'
@@ -56,9 +56,9 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   if (operation.route === 'auth' || operation.route === 'sasl') {
     const handle = operation.route === 'auth' ? handleAuth : handleSasl
-    if (!handle(pipeline, connection, xid, pipeline.reader)) return false
-    pipeline.limits.shares.charge(connection, false, pipeline.time)
-    return pipeline.limits.mayRead(connection)
+    return (
+      handle(pipeline, connection, xid, pipeline.reader) && mayGoOn(pipeline, connection, false)
+    )
   }
   const missing = missingAuth(pipeline, connection)
   if (missing !== undefined) {
@@ -88,14 +88,10 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     (limits.sessions.hasRate && isRefusedForRate(pipeline, connection, operation, xid, type)) ||
     (subtrees !== undefined && isRefusedForPath(pipeline, connection, subtrees, xid, type))
   ) {
-    limits.shares.charge(connection, false, pipeline.time)
-    return limits.mayRead(connection)
+    return mayGoOn(pipeline, connection, false)
   }
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
-  if (
-    (limits.isRoundOver && needsNextRound(pipeline, operation, type)) ||
-    limits.mustWait(weight)
-  ) {
+  if (limits.mustWait(weight)) {
     // Nothing is read while the request waits, so its bytes came with the last chunk or before.
     limits.throttle(connection, {
       bytes: frameOf(reader),
@@ -105,30 +101,22 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     return false
   }
   execute(pipeline, connection, operation, xid, type)
-  limits.shares.charge(connection, operation.mayTakeLong, pipeline.time)
-  return limits.mayRead(connection)
+  return mayGoOn(pipeline, connection, operation.mayTakeLong)
 }
 
-/** The work of these requests follows from their size. Up to `SHORT_BYTES` they are quick. */
-const BY_SIZE: ReadonlySet<number> = new Set([OpCode.multi, OpCode.setWatches, OpCode.setWatches2])
-const SHORT_BYTES: number = 4 << 10
+/** The clock is read for one in this many cheap requests. A power of two. */
+export const REQUESTS_PER_CHECK = 16
+/** With this much output, requests are not cheap. */
+const MUCH_OUTPUT_BYTES: number = 64 << 10
 
-/** While `Limits.isRoundOver`: whether this request must wait. The reader is behind its header. */
-function needsNextRound(
-  { database: { tree }, reader }: Pipeline,
-  { mayTakeLong }: Operation,
-  type: number,
-): boolean {
-  if (BY_SIZE.has(type)) return reader.remaining > SHORT_BYTES
-  return mayTakeLong && !isShortList(tree, type, reader)
-}
-
-/** The same for the whole frame of a deferred request. */
-export function frameNeedsNextRound(pipeline: Pipeline, bytes: Uint8Array): boolean {
-  pipeline.reader.reset(bytes, 4, bytes.length)
-  const type = pipeline.reader.int()
-  const operation = operationOf(type)
-  return operation !== undefined && needsNextRound(pipeline, operation, type)
+/** After a request: whether the next one is taken at once. If not, the connection waits. */
+function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: boolean): boolean {
+  if (!limits.mayRead(connection)) return false
+  const isCheckDue =
+    (connection.stats.received & (REQUESTS_PER_CHECK - 1)) === 0 ||
+    mayTakeLong ||
+    connection.output.length > MUCH_OUTPUT_BYTES
+  return !isCheckDue || !connection.yieldIfBusy()
 }
 
 /** A read that is repeated for a new role cannot wait, because a write may follow it. */
@@ -225,7 +213,8 @@ function dispatch(
   const sizeBytes = reader.remaining + REQUEST_HEADER_BYTES
   const before = connection.waiting.length
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : sizeBytes
-  const beganMs = limits.beginLong(operation)
+  const { clock } = pipeline.ports
+  const beganMs = operation.mayTakeLong ? clock.monotonicMs() : 0
   if (operation.route === 'write') {
     const { bytes, position, end } = reader
     pipeline.ranking.counts?.request(connection, type, true, bytes, position, end, 0)
@@ -245,7 +234,7 @@ function dispatch(
   } else {
     connection.close(`operation ${type} is not for clients`)
   }
-  const tookMs = limits.endLong(beganMs)
+  const tookMs = operation.mayTakeLong ? clock.monotonicMs() - beganMs : 0
   const newest = connection.waiting.at(before)
   if (newest === undefined) return
   limits.beginLarge(newest, sizeBytes)

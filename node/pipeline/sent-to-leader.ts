@@ -36,6 +36,12 @@ export class SentToLeader {
   readonly #moved = new WeakSet<Connection>()
   /** Sessions of the observers that follow this member, with their time-outs. */
   readonly #relayed = new Map<SessionId, number>()
+  readonly #beforeReport: () => void
+
+  /** `beforeReport` may still touch sessions for the next PING reply. */
+  constructor(beforeReport: () => void = () => {}) {
+    this.#beforeReport = beforeReport
+  }
 
   /** The leader is gone. Writes that were sent to it keep waiting: their outcome is known later. */
   end(): void {
@@ -69,6 +75,7 @@ export class SentToLeader {
 
   /** Data of the next PING reply. */
   takeTouches(): Uint8Array {
+    this.#beforeReport()
     const touched = this.#touched
     this.#touched = []
     for (const session of touched) session.isTouched = false

@@ -30,8 +30,9 @@ export function serveRead(
   receivedAtMs: number,
   waited: Stage,
 ): void {
-  const { database, limits, reader } = pipeline
-  const beganMs = operation.mayTakeLong ? limits.beginLong(operation) : 0
+  const { database, reader } = pipeline
+  const { clock } = pipeline.ports
+  const beganMs = operation.mayTakeLong ? clock.monotonicMs() : 0
   const pathAt = reader.position
   let replyBytes = REPLY_HEADER_BYTES
   const zxid = database.lastZxid
@@ -58,9 +59,10 @@ export function serveRead(
     else output.flushIfLarge()
   }
   // The turn's clock stands still, but a read waits for those that arrived with it.
-  const latencyMs = pipeline.ports.clock.monotonicMs() - receivedAtMs
+  const endedMs = clock.monotonicMs()
+  const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)
-  const tookMs = operation.mayTakeLong ? limits.endLong(beganMs) : 0
+  const tookMs = operation.mayTakeLong ? endedMs - beganMs : 0
   const { ranking, slowRequests } = pipeline
   ranking.counts?.request(connection, type, false, reader.bytes, pathAt, reader.end, replyBytes)
   if (latencyMs < slowRequests.thresholdMs) return

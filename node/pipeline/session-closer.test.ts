@@ -5,6 +5,7 @@ import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { CLOSED_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
+import { TimedMember } from './testing/loop.ts'
 import type { TestMember } from './testing/member.ts'
 
 function lead({ pipeline, timers }: TestMember): SessionCloser {
@@ -117,4 +118,25 @@ test('under the next leader, a session that has lost znodes cannot continue', {
   }
   ensemble.advance(2000)
   finish(ensemble)
+})
+
+test('a read does not wait for its turn while the closeSession behind it is put off', () => {
+  const member = new TimedMember()
+  lead(member)
+  const client = member.connect()
+  // Such a long path counts as more deletions than may be in flight.
+  for (const name of 'ab') client.create(`/${name.repeat(700_000)}`, null, CreateMode.ephemeral)
+  member.finish()
+  client.setData('/', null)
+  client.read(OpCode.getChildren, '/zookeeper')
+  client.ask(OpCode.closeSession)
+  member.useUpSlice()
+  while (client.isOpen) {
+    member.settle()
+    member.timers.ring()
+  }
+  assert.deepEqual(
+    client.replies.map(({ xid }) => xid),
+    [1, 2, 3, 4, 5],
+  )
 })

@@ -15,7 +15,7 @@ import {
   forwardWrite,
   revalidate,
 } from './learner.ts'
-import { release } from './limits/release.ts'
+import { release, serve } from './limits/release.ts'
 import type { RoleName, RoleStages, Stages } from './pipeline.ts'
 import { prepareWrite, proposeSession, proposeUpgrade } from './prepare.ts'
 import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'
@@ -58,5 +58,6 @@ export const STAGES: Stages = {
   badLength: onBadLength,
   roles: ROLES,
   confirm: confirmSession,
+  serve,
   release,
 }

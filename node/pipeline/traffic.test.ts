@@ -112,6 +112,16 @@ test('a fired watch is counted with its number of receivers', () => {
   assert.equal(stats.packetsSent - sentBefore, 4, 'two replies and two notifications')
 })
 
+test('events that setWatches catches up count as packets and as bytes of watches', () => {
+  const member = new TestMember()
+  const client = member.connect()
+  const { metrics, stats } = member.pipeline
+  const sentBefore = stats.packetsSent
+  client.ask(OpCode.setWatches, out => out.long(0n).strings(['/a', '/b']).strings([]).strings([]))
+  assert.equal(metrics.watch_bytes.value, 2 * (16 + 8 + 4 + 2))
+  assert.equal(stats.packetsSent - sentBefore, 3, 'two notifications and the reply')
+})
+
 test('each part of a multi counts, unless the multi fails', () => {
   const member = new TestMember()
   const client = member.connect()

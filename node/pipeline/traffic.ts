@@ -51,9 +51,14 @@ export class Traffic {
   follow({ watches }: Database): void {
     watches.onFired((type, reached, sizeBytes) => {
       this.#reached(type).observe(reached)
-      this.#metrics.watch_bytes.value += sizeBytes
-      this.#stats.packetsSent += reached
+      this.notified(reached, sizeBytes)
     })
+  }
+
+  /** `sizeBytes`: of all these events, without the length in front of each frame. */
+  notified(count: number, sizeBytes: number): void {
+    this.#metrics.watch_bytes.value += sizeBytes
+    this.#stats.packetsSent += count
   }
 
   /** A read of a path: no string is made for it. */

@@ -15,7 +15,7 @@ import { proposeCloseSession } from '../../pipeline/prepare.ts'
 import { Server } from '../../server.ts'
 import type { Disk } from '../../storage/disk.ts'
 import { MemoryDisk } from '../../storage/memory-disk.ts'
-import { systemClock, systemRandom, systemTimers } from '../clock.ts'
+import { systemClock, systemLoop, systemRandom, systemTimers } from '../clock.ts'
 import { FileDisk } from '../disk/file-disk.ts'
 import { zlibCompression } from '../disk/gzip.ts'
 import { systemCrc32, systemHash } from '../hash.ts'
@@ -101,6 +101,7 @@ export class InProcessMember {
       compression: zlibCompression,
       clock: systemClock,
       timers: systemTimers,
+      loop: systemLoop,
       random: systemRandom,
       hash: systemHash,
       crc32: systemCrc32,

@@ -1,6 +1,6 @@
 import { type AddressInfo, isIP, type ListenOptions, type Server } from 'node:net'
 import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
-import { CLIENT_WORK } from '../clock.ts'
+import { countNewConnection } from '../clock.ts'
 import { IP_STACK, resolveMember } from './member-lookup.ts'
 
 /**
@@ -18,7 +18,7 @@ export async function bindHost(host: string): Promise<string | undefined> {
 
 /** Returns the port that was bound. Rejects with the system's error (EADDRINUSE, EACCES …). */
 export function bind(server: Server, options: ListenOptions): Promise<number> {
-  server.on('connection', () => CLIENT_WORK.accepted())
+  server.on('connection', countNewConnection)
   return new Promise((resolve, reject) => {
     // The listener stays: a later failure to accept a socket must not stop the process.
     server.on('error', reject)

@@ -5,11 +5,12 @@ import { type TestContext, test } from 'node:test'
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
 import { makeMetrics } from '../../../lib/base/metrics.ts'
 import { Authority, LOCALHOST } from '../../../tools/certificates.ts'
-import type { Transport } from '../../pipeline/connection.ts'
+import type { Connection, Transport } from '../../pipeline/connection.ts'
+import { FairQueue, Usage } from '../../pipeline/fair-queue.ts'
 import { ConnectionLimits } from '../../pipeline/limits/connection-limits.ts'
 import { NO_LOG, TestMember } from '../../pipeline/testing/member.ts'
 import type { Server } from '../../server.ts'
-import { systemClock } from '../clock.ts'
+import { systemClock, systemLoop } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { ClientListener } from './client-listener.ts'
 import { Descriptors, LEFT_BY } from './descriptors.ts'
@@ -28,6 +29,7 @@ function makeMember(maxClientConnections: number = 3): Server {
     pipeline: {
       ports,
       turn: (work: () => void) => work(),
+      broke: () => {},
       memory,
       limits: { connections },
     },
@@ -198,7 +200,7 @@ test('a busy member accepts waiting connections without serving all clients for 
   const transports: Transport[] = []
   const accept = (transport: Transport) => {
     transports.push(transport)
-    return { transport, close: () => {}, hangUp: () => transport.destroy() }
+    return { transport, usage: new Usage(), hangUp: () => transport.destroy() }
   }
   const member = Object.assign(makeMember(), { accept })
   // Only requests take time, so the result does not depend on the machine.
@@ -206,9 +208,14 @@ test('a busy member accepts waiting connections without serving all clients for 
   const startMs = systemClock.monotonicMs()
   t.mock.method(performance, 'now', () => startMs + requests)
   t.mock.method(process, 'cpuUsage', () => ({ user: requests * 1000, system: 0 }))
-  member.pipeline.receive = ({ transport }, chunk) => {
+  const echo = ({ transport }: Connection): void => {
     requests++
-    transport.send(chunk, chunk.length)
+    transport.send(Uint8Array.of(0), 1)
+  }
+  const queue = new FairQueue(systemLoop, echo)
+  member.pipeline.receive = connection => {
+    if (queue.hasTime()) echo(connection)
+    else queue.add(connection, 1)
   }
   const listener = await ClientListener.listen(member, OPTIONS)
   t.after(() => listener.stopAccepting())
@@ -221,5 +228,5 @@ test('a busy member accepts waiting connections without serving all clients for 
   }
   for (const socket of await open(readers)) socket.on('data', () => socket.write('x')).write('x')
   await open(newcomers)
-  assert.ok(requests >= readers && requests < 5 * readers, `${requests} requests meanwhile`)
+  assert.ok(requests > 0 && requests < 5 * readers, `${requests} requests meanwhile`)
 })

@@ -3,16 +3,16 @@ import { createServer, type Server as NetServer, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { javaAddress } from '../../auth/ip.ts'
-import type { Connection, Listener, Remote } from '../../pipeline/connection.ts'
+import type { Listener, Remote } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
-import { CLIENT_WORK, systemClock, systemTimers } from '../clock.ts'
+import { systemClock, systemTimers } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { bind, bindHost } from './bind-host.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
+import { HandshakeQueue } from './handshake-queue.ts'
 import { peerSubject } from './peer-subject.ts'
 import { ReadTurn } from './read-turn.ts'
 import { countAccept, countRead } from './socket-garbage.ts'
-import { SocketInput } from './socket-input.ts'
 import { SocketTransport } from './socket-transport.ts'
 
 interface ClientListenerOptions {
@@ -102,11 +102,12 @@ export class ClientListener {
     const secure: Listener = { secure: true }
     // Only the TCP socket below a TLS socket can send a reset.
     const below = new Map<string, Socket>()
+    const handshakes = new HandshakeQueue()
     const take = options.tls({
       onPlain: options.isPlaintextAllowed === true ? onPlain : undefined,
       onSecure: socket => this.#take(member, secure, socket, below.get(endsOf(socket))),
       mayBegin: socket => member.beginHandshake(secure, addressOf(socket)),
-      schedule: begin => CLIENT_WORK.handshake(begin),
+      schedule: begin => handshakes.add(begin),
       onEnd: isAccepted => member.endHandshake(isAccepted),
     })
     const port: Listener = { secure: true }
@@ -157,26 +158,20 @@ export function serveClient(
     socket.destroy()
     return false
   }
-  transport.input = new SocketInput(socket, {
-    work: CLIENT_WORK,
-    turn,
-    allMaxBytes: pipeline.memory.shares.bufferBytes,
-    onData: (chunk, cameAtMs) => {
-      pipeline.receive(connection, chunk, cameAtMs)
-      countRead(chunk.length)
-    },
+  socket.on('data', (chunk: Buffer) => {
+    pipeline.receive(connection, chunk, turn.beganMs())
+    countRead(chunk.length)
   })
   transport.onDrained = () => pipeline.drained(connection)
   // Requests that arrived before the end may still be queued.
   socket.allowHalfOpen = true
   socket.on('end', () => {
     if (connection.isOpen) member.metrics.connection_drop_count.value++
-    // Closing a socket takes longer than a read, and thousands of clients may leave together.
-    CLIENT_WORK.run(() => pipeline.turn(() => connection.hangUp()))
+    pipeline.turn(() => connection.hangUp())
   })
-  socket.on('error', error => end(member, connection, error.message))
+  socket.on('error', error => pipeline.broke(connection, error.message))
   socket.on('close', () => {
-    end(member, connection, 'the connection broke')
+    pipeline.broke(connection, 'the connection broke')
     pipeline.memory.forget(connection)
   })
   return true
@@ -188,8 +183,4 @@ function endsOf({ localAddress, remoteAddress, remotePort }: Socket): string {
 
 function addressOf(socket: Socket): string {
   return javaAddress(socket.remoteAddress ?? '')
-}
-
-function end(member: Server, connection: Connection, reason: string): void {
-  member.pipeline.turn(() => connection.close(reason))
 }

@@ -3,8 +3,6 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Transport } from '../../pipeline/connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
-import { CLIENT_WORK } from '../clock.ts'
-import type { SocketInput } from './socket-input.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000
@@ -21,8 +19,6 @@ export const TLS_WRITE_MAX_BYTES: number = 63 << 10
 
 export class SocketTransport implements Transport {
   readonly reportsClose = true
-  /** Set once the pipeline has admitted the connection. */
-  input: SocketInput | undefined = undefined
   /** Called when output that had to wait has left. */
   onDrained: () => void = () => {}
   readonly sendParts: Transport['sendParts']
@@ -34,7 +30,6 @@ export class SocketTransport implements Transport {
   /** Set while output is written slice by slice. The socket would join all that it has queued. */
   #backlog: Buffer[] | undefined = undefined
   #backlogBytes = 0
-  #hasYielded = false
 
   /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
   constructor(socket: Duplex, tcp?: Socket) {
@@ -68,35 +63,20 @@ export class SocketTransport implements Transport {
     return socket.writableLength + this.#backlogBytes === 0
   }
 
-  yieldIfBusy(): boolean {
-    // Only large output and notifications for many clients lead here.
-    this.input?.markHeavy()
-    if (this.#hasYielded) return true
-    if (CLIENT_WORK.mayContinue()) return false
-    this.#hasYielded = true
-    CLIENT_WORK.defer(() => {
-      this.#hasYielded = false
-      if (this.#socket.writable) this.onDrained()
-    })
-    return true
-  }
-
   queuedBytes(): number {
     return this.#socket.writableLength + this.#backlogBytes + this.#gatheredBytes
   }
 
   unreadBytes(): number {
-    return this.#socket.readableLength + (this.input?.waitingBytes ?? 0)
+    return this.#socket.readableLength
   }
 
   pause(): void {
-    const source = this.input ?? this.#socket
-    source.pause()
+    this.#socket.pause()
   }
 
   resume(): void {
-    const source = this.input ?? this.#socket
-    source.resume()
+    this.#socket.resume()
   }
 
   end(): void {
@@ -177,7 +157,7 @@ export class SocketTransport implements Transport {
   }
 
   readonly #written = (): void => {
-    if (this.#socket.writable && !this.yieldIfBusy()) this.onDrained()
+    if (this.#socket.writable) this.onDrained()
   }
 
   #gather(bytes: Uint8Array, length: number): void {

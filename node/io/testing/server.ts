@@ -9,7 +9,7 @@ import { fixedMemory } from '../../pipeline/memory/system-memory.ts'
 import { type Keys, NO_LOG } from '../../pipeline/testing/member.ts'
 import { Server, type ServerPorts } from '../../server.ts'
 import { MemoryDisk } from '../../storage/memory-disk.ts'
-import { systemClock, systemRandom, systemTimers } from '../clock.ts'
+import { systemClock, systemLoop, systemRandom, systemTimers } from '../clock.ts'
 import { zlibCompression } from '../disk/gzip.ts'
 import { systemHash } from '../hash.ts'
 import { systemInfo } from '../process/system-info.ts'
@@ -66,6 +66,7 @@ export function openServer(config: Config, ports: Partial<ServerPorts> = {}): Pr
     compression: zlibCompression,
     clock: systemClock,
     timers: systemTimers,
+    loop: systemLoop,
     random: systemRandom,
     hash: systemHash,
     log: NO_LOG,

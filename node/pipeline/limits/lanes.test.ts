@@ -5,9 +5,7 @@ import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { type TxnBody } from '../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { operationOf } from '../ops/table.ts'
-import { frameNeedsNextRound } from '../receive.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
-import { TestMember } from '../testing/member.ts'
 import { txnWeight, writeWeight } from './lanes.ts'
 
 test('parts and ACL entries weigh sixteen times their size, and values weigh once', () => {
@@ -52,13 +50,4 @@ test('every operation whose cost can grow is marked as long', () => {
     long.sort().join(' '),
     'getChildren getChildren2 getEphemerals multi multiRead setWatches setWatches2',
   )
-})
-
-test('after a long request, only large multis and lists of watches wait for the next round', () => {
-  const { pipeline } = new TestMember()
-  for (const type of [OpCode.multi, OpCode.setWatches, OpCode.setWatches2, OpCode.setData]) {
-    const waits = (size: number) =>
-      frameNeedsNextRound(pipeline, new Writer().int(1).int(type).raw(new Uint8Array(size)).copy())
-    assert.deepEqual([waits(4096), waits(4097)], [false, type !== OpCode.setData])
-  }
 })

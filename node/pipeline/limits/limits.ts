@@ -14,7 +14,6 @@ import { ConnectionLimits } from './connection-limits.ts'
 import { ConnectionThrottle } from './connection-throttle.ts'
 import { Lanes, UNWEIGHED_BYTES } from './lanes.ts'
 import { SessionLimits } from './session-limits.ts'
-import { Shares } from './shares.ts'
 import { isUnread } from './unread-replies.ts'
 import { WritePace } from './write-pace.ts'
 
@@ -38,10 +37,6 @@ const ORPHAN_MAX_MS = 5000
 /** Bytes that may pile up on a connection whose frames are not being taken. */
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 
-/** Once the long requests of a turn have taken this time together, further ones have to wait. */
-const LONG_MS = 10
-const NOT_TIMED = -1
-
 /**
  * The requests that one connection has in flight may weigh this much, because a write of another
  * client waits for all of them. A write has its `writeWeight`. A long read behind a write is
@@ -62,7 +57,6 @@ export class Limits {
   readonly connectRequests: ConnectionThrottle
   readonly lanes: Lanes = new Lanes()
   readonly sessions: SessionLimits
-  readonly shares: Shares
   readonly pace: WritePace
   /** Requests taken and not answered yet. */
   outstanding = 0
@@ -78,8 +72,8 @@ export class Limits {
   readonly throttled: Map<Connection, ThrottledRequest> = new Map()
   /** Connections from which nothing more is taken for now. */
   readonly heldBack: Set<Connection> = new Set()
-  /** Monotonic: when the connections held back were last checked. */
-  heldBackSeenAtMs = 0
+  /** A throttled request may fit now. `release` looks at them only while this is set. */
+  mayTakeThrottled = false
   /**
    * Monotonic: writes are refused until then, because the log may soon be unable to grow. This is
    * the log of the member that decides on writes: this member or its leader.
@@ -87,8 +81,8 @@ export class Limits {
   writesRefusedUntilMs = 0
   readonly #metrics: Metrics
   readonly #clock: Clock
-  readonly #timers: Pick<Timers, 'after' | 'nextRound'>
-  readonly #onNextRound: () => void
+  readonly #timers: Pick<Timers, 'after'>
+  readonly #onFreed: () => void
   /** While this many requests are in process, others wait in order. */
   readonly #throttleMax: number
   /** Larger requests count as large. */
@@ -99,21 +93,18 @@ export class Limits {
   readonly #orphans = new Map<string, number>()
   /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
-  #isRoundOver = false
-  /** The time that long requests have taken in this turn. */
-  #longMs = 0
 
   constructor(
     { limits, throttle }: Config,
     { clock, log, random, timers }: PipelinePorts,
     memory: MemoryBudget,
     metrics: Metrics,
-    onNextRound: () => void,
+    onFreed: () => void,
   ) {
     this.#metrics = metrics
     this.#clock = clock
     this.#timers = timers
-    this.#onNextRound = onNextRound
+    this.#onFreed = onFreed
     this.outstandingLimit = limits.globalOutstandingLimit
     this.#throttleMax = limitOf(throttle.requests.max)
     this.#largeAboveBytes = limitOf(throttle.largeRequests.thresholdBytes)
@@ -122,9 +113,8 @@ export class Limits {
     this.connections = new ConnectionLimits(limits, memory, metrics, { clock, log })
     this.connectRequests = new ConnectionThrottle(throttle.connections, random, clock.monotonicMs())
     const ports = { clock, log, timers }
-    this.sessions = new SessionLimits(limits.perSession, memory, metrics, ports, onNextRound)
+    this.sessions = new SessionLimits(limits.perSession, memory, metrics, ports, onFreed)
     this.pace = new WritePace(clock, timers)
-    this.shares = new Shares(clock, timers)
   }
 
   get forwardedBytes(): number {
@@ -145,6 +135,7 @@ export class Limits {
 
   answered(request: Waiting): void {
     this.outstanding--
+    this.mayTakeThrottled = true
     invariant(this.outstanding >= 0, 'no request is answered twice')
     if (this.#large.size > 0) this.endLarge(request)
     if (request.heavy !== undefined) {
@@ -166,7 +157,7 @@ export class Limits {
       this.#orphans.set(key, request.heavy.weight)
       request.heavy.isInLane = false
       this.#timers.after(ORPHAN_MAX_MS, () => {
-        if (this.#endOrphan(key)) this.#onNextRound()
+        if (this.#endOrphan(key)) this.#onFreed()
       })
     }
     this.answered(request)
@@ -179,6 +170,7 @@ export class Limits {
 
   #endOrphan(key: string): boolean {
     this.lanes.leave(this.#orphans.get(key) ?? 0)
+    this.mayTakeThrottled = true
     return this.#orphans.delete(key)
   }
 
@@ -228,6 +220,7 @@ export class Limits {
   throttle(connection: Connection, request: ThrottledRequest): void {
     if ('bytes' in request) this.beginLarge(request, request.bytes.length)
     this.throttled.set(connection, request)
+    this.mayTakeThrottled = true
     this.#metrics.request_throttle_wait_count.value++
     this.hold(connection)
   }
@@ -278,44 +271,6 @@ export class Limits {
     invariant(this.#largeBytes >= 0, 'no large request ends twice')
   }
 
-  // ------------------------------------------------------------------------------ long requests
-
-  /**
-   * Listing a million children, or a multi of thousands of parts, takes long. Many such requests at
-   * once would block the event loop for seconds: pings would go unanswered, and a leader would lose
-   * its followers. So after a long request the others wait for the next round of the event loop.
-   */
-  get isRoundOver(): boolean {
-    return this.#isRoundOver
-  }
-
-  endTurn(): void {
-    this.#longMs = 0
-  }
-
-  /** Starts to time a request; pass the result to `endLong`. */
-  beginLong({ mayTakeLong }: Operation): number {
-    return mayTakeLong ? this.#clock.monotonicMs() : NOT_TIMED
-  }
-
-  /** Returns the time that the request took; 0 if it cannot take long. */
-  endLong(beganMs: number): number {
-    if (beganMs === NOT_TIMED) return 0
-    const tookMs = this.#clock.monotonicMs() - beganMs
-    this.#longMs += tookMs
-    if (this.#longMs < LONG_MS || this.#isRoundOver) return tookMs
-    this.#isRoundOver = true
-    const beginRound = (): void => {
-      this.#isRoundOver = false
-      this.heldBackSeenAtMs = Number.NEGATIVE_INFINITY
-      this.#onNextRound()
-    }
-    // Not `soon`, which may run in the same round.
-    if (this.#timers.nextRound === undefined) this.#timers.after(0, beginRound)
-    else this.#timers.nextRound(beginRound)
-    return tookMs
-  }
-
   // ---------------------------------------------------------------------- connections held back
 
   /** Whether to take the next frame of this connection at once. If not, it is held back. */
@@ -323,17 +278,19 @@ export class Limits {
     if (!connection.isOpen) return false
     if (this.mustHold(connection)) this.hold(connection)
     if (!connection.isPaused) return true
-    this.#metrics.request_throttle_wait_count.value++
+    if (connection.isPausedExceptFor(Pause.turn)) this.#metrics.request_throttle_wait_count.value++
     return false
   }
 
-  /** Whether to take nothing more of this connection for now. */
+  /**
+   * Whether to take nothing more of this connection for now. Each reason ends with output for the
+   * connection, a drained socket, a review of the memory or `unthrottle`, and is checked again then.
+   */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
     // Requests that wait for nothing else are answered only when the connection is released.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
-    if (waiting.peek()?.waits === 'turn' && this.isRoundOver) return true
     if (this.waitsForRoom(connection)) return true
     // globalOutstandingLimit: only connections that already have a request in flight wait.
     if (this.outstanding > this.outstandingLimit && waitsForMember(waiting.peek())) return true

@@ -115,12 +115,12 @@ test('the limit starts again whenever the client takes some output', t => {
 
 test('a member that drains or has no role stops reading ahead of a backlog', t => {
   t.mock.getter(ReadAhead.prototype, 'hasCredit', () => true)
-  for (const reason of [Pause.drain, Pause.noRole, Pause.share]) {
+  for (const reason of [Pause.drain, Pause.noRole, Pause.requestRate]) {
     const client = new TestMember().connect()
     client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
     client.ping()
     client.ping()
     client.connection.pause(reason)
-    equal(client.isPaused, reason !== Pause.share)
+    equal(client.isPaused, reason !== Pause.requestRate)
   }
 })

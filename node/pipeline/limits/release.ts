@@ -1,4 +1,4 @@
-/** Resumes what back-pressure held back, once `Limits` allows it. */
+/** Continues the work of connections that had to wait: for their turn, or for `Limits`. */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
@@ -9,82 +9,60 @@ import { Pause } from '../pause.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { executeFrame } from '../receive.ts'
 import { answerInTurn } from '../replies.ts'
-import type { Limits, ThrottledRequest } from './limits.ts'
-import { isUnread } from './unread-replies.ts'
+import type { ThrottledRequest } from './limits.ts'
 
-/**
- * Up to this many connections held back are checked every turn, more of them only every few
- * milliseconds.
- */
-const ALWAYS_SCANNED = 100
-const SCAN_EVERY_MS = 5
-/** The turn of a single connection seldom releases others, so it checks them only this often. */
-const OTHERS_EVERY_MS = 50
-
-/**
- * A turn ends: resumes connections that need not be held back any more. `subject` is the only
- * connection that the turn has handled, if there is one.
- */
-export function release(pipeline: Pipeline, subject: Connection | undefined): void {
-  const { limits } = pipeline
-  const { nowMs } = pipeline.time
-  // Throttled requests can use up every round, so deferred reads come first when a round begins.
-  if (limits.heldBackSeenAtMs === Number.NEGATIVE_INFINITY && !limits.isRoundOver) {
-    for (const connection of [...limits.heldBack]) {
-      if (connection.waiting.peek()?.waits === 'turn') releaseIfAllowed(pipeline, connection)
-    }
+/** Does the connection's pending work, at least one step of it, until it is blocked or yields. */
+export function serve(pipeline: Pipeline, connection: Connection): void {
+  const { output } = connection
+  if (!connection.isOpen) return
+  if (output.isPostponed) output.endPostponement()
+  output.sendQueued()
+  // Without a role no request is taken. The connection is woken again when there is one.
+  if (!connection.isPausedFor(Pause.noRole) && endHold(pipeline, connection)) {
+    // Requests that waited for a slow reader come first, and may hold the connection back again.
+    serveWaiting(pipeline, connection, true)
+    connection.takeFrames()
   }
-  const hasTaken = limits.throttled.size > 0 && releaseThrottled(pipeline)
-  const isRecent = nowMs - limits.heldBackSeenAtMs < OTHERS_EVERY_MS
-  if (subject?.isOpen === true && isRecent && !hasTaken) {
-    if (limits.heldBack.has(subject)) releaseIfAllowed(pipeline, subject)
-    return
-  }
-  if (mayDeferScan(limits, nowMs)) return
-  limits.heldBackSeenAtMs = nowMs
-  for (const connection of limits.heldBack) releaseIfAllowed(pipeline, connection)
-}
-
-function releaseIfAllowed(pipeline: Pipeline, connection: Connection): void {
-  const { limits } = pipeline
-  // Without a role no request is taken. The connection is checked again when there is one.
-  if (connection.isPausedFor(Pause.noRole)) return
   connection.adjustReading()
-  if (limits.waitsForRoom(connection)) {
-    // This wait is caused by the member, so it must not cost the client its session.
-    if (!isUnread(connection)) connection.keepSession()
-    return
-  }
-  if (limits.mustHold(connection)) return
+}
+
+/** Returns whether the connection is free of back-pressure now. */
+function endHold({ limits }: Pipeline, connection: Connection): boolean {
+  if (!connection.isPausedFor(Pause.backPressure)) return true
+  if (limits.throttled.has(connection)) limits.mayTakeThrottled = true
+  if (limits.mustHold(connection)) return false
   limits.heldBack.delete(connection)
-  // Requests that waited for a slow reader come first, and may hold the connection back again.
-  serveWaiting(pipeline, connection)
-  if (!limits.heldBack.has(connection)) connection.resume(Pause.backPressure)
+  connection.clearPause(Pause.backPressure)
+  return true
 }
 
-/**
- * Checking thousands of connections costs more than a request, so not every turn does it. While
- * more requests are in flight than allowed, another turn will come.
- */
-function mayDeferScan(limits: Limits, nowMs: number): boolean {
-  const { heldBack, heldBackSeenAtMs, outstanding, outstandingLimit } = limits
-  if (heldBack.size <= ALWAYS_SCANNED || outstanding <= outstandingLimit) return false
-  return nowMs - heldBackSeenAtMs < SCAN_EVERY_MS
+/** A turn ends, which may have removed the reason why these connections are held back. */
+export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
+  if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
+  for (const connection of connections) wakeIfAllowed(pipeline, connection)
 }
 
-/** Takes waiting requests until the limit is reached or they took long. Returns if it took any. */
-function releaseThrottled(pipeline: Pipeline): boolean {
+function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
+  if (!connection.isPausedFor(Pause.backPressure)) return
+  if (pipeline.limits.mustHold(connection)) connection.adjustReading()
+  else pipeline.wake(connection)
+}
+
+/** Takes waiting requests in order. If time runs out, the next one continues in its own turn. */
+function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline
-  let hasTaken = false
+  const taken: Connection[] = []
+  limits.mayTakeThrottled = false
   for (const [connection, request] of limits.throttled) {
-    if (limits.isFull || limits.isRoundOver) break
+    if (limits.isFull) break
     if (connection.isPausedFor(Pause.noRole)) continue
     if ('bytes' in request && limits.isLaneFull(request.weight)) continue
+    if (taken.length > 0 && connection.yieldIfBusy()) break
     limits.unthrottle(connection)
     proceed(pipeline, connection, request)
-    hasTaken = true
+    taken.push(connection)
   }
-  return hasTaken
+  for (const connection of taken) wakeIfAllowed(pipeline, connection)
 }
 
 function proceed(pipeline: Pipeline, connection: Connection, request: ThrottledRequest): void {

@@ -41,6 +41,8 @@ interface Owner {
   readonly database: Database
   readonly sessionCount: number
   turn(work: () => void): void
+  /** The limits for clients may have changed. */
+  onReview(): void
 }
 
 export class MemoryBudget {
@@ -220,6 +222,7 @@ export class MemoryBudget {
     for (const drop of decision.drops) this.#drop(drop)
     this.tree.leaveToClients(decision.admission.wantedBytes)
     if (this.isShortOfRoom) this.#retryLater()
+    this.#owner.onReview()
   }
 
   /** Ends the connections that were dropped in this turn. */

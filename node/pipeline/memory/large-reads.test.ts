@@ -8,6 +8,7 @@ import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../../lib/wire/records/proto.ts'
 import { PIECE_BYTES } from '../output.ts'
 import type { TestClient } from '../testing/client.ts'
+import { TimedMember } from '../testing/loop.ts'
 import { type Keys, TestMember } from '../testing/member.ts'
 import { STALLED_MS } from './policy.ts'
 import { fixedMemory, type SystemMemory } from './system-memory.ts'
@@ -194,34 +195,33 @@ test("replies wait for the kernel's buffers if those count towards the limit", (
   for (const client of clients) assert.ok(bodyOf(client, 1).length > VALUE.length)
 })
 
-test('pings that wait behind other clients keep a session, and an endless request does not', () => {
+test('a request that never ends does not keep a session', () => {
   const { member, pass } = crowded(0)
-  const queued = member.connect(TIMEOUT_MS)
   const endless = member.connect(TIMEOUT_MS)
   endless.push(Uint8Array.of(0, 0, 1, 0))
   for (let i = 1; i <= 10; i++) {
-    Object.assign(queued, { unreadBytes: () => 12 * i })
     endless.push(Uint8Array.of(0))
     pass(1000)
   }
-  assert.deepEqual([queued.isOpen, endless.isOpen], [true, false])
+  assert.equal(endless.isOpen, false)
 })
 
 test('a busy member sends a large value in turns, and an idle member sends it at once', () => {
-  const member = new TestMember()
+  const member = new TimedMember()
   const client = member.connect()
   client.create('/big', VALUE)
   member.settle()
-  let isBusy = false
-  Object.assign(client, { yieldIfBusy: () => isBusy })
   const whole = bodyOf(client, client.read(OpCode.getData, '/big'))
 
-  isBusy = true
+  // Each piece takes a whole slice.
+  member.loop.runUntilIdle()
+  member.loop.workMs = () => client.receivedBytes
   const xid = client.read(OpCode.getData, '/big')
-  const [connection] = member.pipeline.connections
-  let turns = 1
-  for (; connection!.hasLongReply; turns++) member.pipeline.drained(connection!)
-  assert.equal(turns, Math.ceil(VALUE.length / PIECE_BYTES))
+  assert.ok(client.connection.hasLongReply)
+  for (let before = client.receivedBytes; !member.loop.isIdle; before = client.receivedBytes) {
+    member.loop.endRound()
+    assert.ok(client.receivedBytes <= before + PIECE_BYTES)
+  }
   assert.deepEqual(bodyOf(client, xid), whole)
   assert.equal(client.isPaused, false)
 })

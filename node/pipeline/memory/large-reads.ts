@@ -5,7 +5,7 @@ import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import { childNamesBytes } from '../../tree/replies.ts'
 import { multiReadBytes } from '../ops/multi-read.ts'
 
-/** A read with a shorter reply never waits for room, or for other clients' long requests. */
+/** A read with a shorter reply never waits for room. */
 const LARGE_OUTPUT_BYTES: number = 32 << 10
 /** The reply or the notifications repeat the paths of the request. */
 const ECHOES: ReadonlySet<number> = new Set([OpCode.sync, OpCode.setWatches, OpCode.setWatches2])
@@ -13,7 +13,7 @@ const ECHOES: ReadonlySet<number> = new Set([OpCode.sync, OpCode.setWatches, OpC
 /** An estimate before the reply is written. `reader` is past the header, and stays there. */
 export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
   const { position, remaining, view } = reader
-  const isList = isListType(type)
+  const isList = type === OpCode.getChildren || type === OpCode.getChildren2
   if (ECHOES.has(type)) return remaining > LARGE_OUTPUT_BYTES
   if (type === OpCode.multiRead) return isLargeMultiRead(tree, reader)
   if (!isList && type !== OpCode.getData) return false
@@ -25,11 +25,6 @@ export function isLargeRead(tree: DataTree, type: number, reader: Reader): boole
   return childNamesBytes(tree, id, LARGE_OUTPUT_BYTES) > LARGE_OUTPUT_BYTES
 }
 
-/** A list of children such as a lock reads. It must not wait behind the lists of a huge queue. */
-export function isShortList(tree: DataTree, type: number, reader: Reader): boolean {
-  return isListType(type) && !isLargeRead(tree, type, reader)
-}
-
 function isLargeMultiRead(tree: DataTree, reader: Reader): boolean {
   try {
     const mayReadAll = { mayRead: () => true }
@@ -39,8 +34,4 @@ function isLargeMultiRead(tree: DataTree, reader: Reader): boolean {
     if (error instanceof JuteError) return false
     throw error
   }
-}
-
-function isListType(type: number): boolean {
-  return type === OpCode.getChildren || type === OpCode.getChildren2
 }

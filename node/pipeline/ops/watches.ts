@@ -185,5 +185,5 @@ const frame = new Writer()
 function catchUp(connection: Connection, type: EventType, path: EncodedPath): void {
   frame.clear()
   writeNotification(frame, type, path, CATCH_UP)
-  connection.notify(frame.bytes, frame.length)
+  connection.catchUp(frame.bytes, frame.length)
 }

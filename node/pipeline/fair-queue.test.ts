@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { BREAK_MAX_MS, FairQueue, SLICE_MS, Usage } from './fair-queue.ts'
+import { TestLoop } from './testing/loop.ts'
+
+interface Client {
+  readonly name: string
+  readonly costMs: number
+  readonly usage: Usage
+  /** It sends its next request as soon as it has a reply. */
+  readonly isLooping: boolean
+}
+
+/** Like libuv, it accepts one connection per round, which takes 1 ms. */
+class Loop extends TestLoop {
+  backlog = 0
+  readonly served: string[] = []
+  readonly queue = new FairQueue<Client>(this, client => this.#serve(client))
+  readonly #readable: Client[] = []
+
+  client(name: string, costMs = 1, isLooping = false): Client {
+    return { name, costMs, isLooping, usage: Object.assign(new Usage(), { crowdTurns: 0 }) }
+  }
+
+  addReaders(count: number, costMs = 1) {
+    for (let i = 0; i < count; i++) this.#readable.push(this.client(`${i}`, costMs, true))
+  }
+
+  ask(client: Client, bytes = 0) {
+    if (this.queue.begin(client)) return this.#serve(client)
+    this.queue.add(client, bytes)
+    this.queue.end(false)
+  }
+
+  round() {
+    if (this.backlog > 0) {
+      this.backlog--
+      this.spentMs++
+      this.accepted++
+    }
+    for (const client of this.#readable.splice(0)) this.ask(client)
+    this.endRound()
+  }
+
+  run(ms: number) {
+    for (const endMs = this.spentMs + ms; this.spentMs < endMs; ) this.round()
+  }
+
+  /** The time until the client's request is served. */
+  waitOf(client: Client, bytes = 0): number {
+    const askedMs = this.spentMs
+    this.served.length = 0
+    this.ask(client, bytes)
+    while (!this.served.includes(client.name)) this.round()
+    return this.spentMs - askedMs
+  }
+
+  #serve(client: Client) {
+    this.spentMs += client.costMs
+    this.served.push(client.name)
+    this.queue.end(true)
+    if (client.isLooping) this.#readable.push(client)
+  }
+}
+
+test('a member with time to spare queues nothing, and needs no further round', () => {
+  const loop = new Loop()
+  loop.addReaders(SLICE_MS - 1)
+  for (let i = 1; i <= 5; i++) {
+    loop.round()
+    assert.deepEqual([loop.served.length, loop.isIdle], [i * (SLICE_MS - 1), true])
+  }
+})
+
+for (const [count, costMs] of [
+  [200, 2],
+  [700, 0.015],
+  [2000, 0.015],
+] as const) {
+  test(`a client that asks for little overtakes ${count} that ask all the time`, () => {
+    const loop = new Loop()
+    loop.addReaders(count, costMs)
+    loop.run(1000)
+    const light = loop.client('light', 0.015)
+    for (let i = 0; i < 5; i++) {
+      loop.run(300)
+      assert.ok(loop.waitOf(light) <= SLICE_MS + costMs)
+    }
+  })
+}
+
+test('a client waits with the others after it was part of a crowd, or if it sends much', () => {
+  const loop = new Loop()
+  loop.addReaders(100)
+  loop.run(2000)
+  const watcher = loop.client('watcher', 0.015)
+  watcher.usage.joinCrowd()
+  const waits = [0, 1, 2].map(() => loop.waitOf(watcher) > 50)
+  assert.deepEqual(waits, [true, true, false])
+  assert.ok(loop.waitOf(loop.client('cache', 0.015), 1 << 20) > 50)
+})
+
+test('clients that overtake get only half of the time, however many they are', () => {
+  const loop = new Loop()
+  loop.addReaders(20)
+  loop.run(1000)
+  loop.served.length = 0
+  while (new Set(loop.served).size < 21) {
+    for (let i = 0; i < 10; i++) loop.ask(loop.client('new'))
+    loop.round()
+  }
+  assert.ok(loop.served.length <= 2 * 20 + 2 * SLICE_MS, `${loop.served.length} turns`)
+})
+
+test('beside new connections, busy clients keep a quarter to a third of the time, and take turns', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.backlog = 1000
+  while (loop.backlog > 0) loop.round()
+  assert.ok(
+    loop.served.length >= 333 && loop.served.length <= 500,
+    `${loop.served.length} requests`,
+  )
+  assert.equal(new Set(loop.served).size, 200)
+  const before = loop.served.length
+  loop.round()
+  assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
+})
+
+test('a client is served during a break, but many of them do not hold up connections', () => {
+  const loop = new Loop()
+  loop.backlog = 1000
+  loop.queue.hasTime()
+  loop.spentMs += SLICE_MS
+  loop.round()
+  for (let i = 0; i < 100; i++) loop.ask(loop.client('light'))
+  for (let i = 0; i < 5; i++) {
+    loop.round()
+    assert.deepEqual(loop.served, ['light'])
+  }
+})
+
+test('with a fifth of a core, new connections still get most of the CPU time', () => {
+  const loop = new Loop()
+  // After 20 ms of work, the kernel stops the container for 80 ms.
+  loop.monotonicMs = () => loop.spentMs + 80 * Math.floor(loop.spentMs / 20)
+  loop.addReaders(200)
+  loop.backlog = 1000
+  while (loop.backlog > 0) loop.round()
+  const served = loop.served.length
+  assert.ok(served >= 150 && served <= 350, `${served} requests`)
+})
+
+test('a break ends in time if its rounds wait for the disk and use little CPU time', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.backlog = 1000
+  loop.monotonicMs = () => loop.spentMs + (1000 - loop.backlog) * BREAK_MAX_MS
+  for (let i = 0; i < 3; i++) loop.round()
+  assert.ok(loop.served.length >= 2 * SLICE_MS)
+})
+
+test('rounds with many TLS handshakes starve neither connected clients nor new ones', () => {
+  const loop = new Loop()
+  loop.addReaders(1000)
+  loop.backlog = 1000
+  for (let servedBefore = 0; loop.backlog > 0; loop.round()) {
+    // The handshakes that arrive during a slice are all handled in the next round.
+    if (loop.served.length >= servedBefore + SLICE_MS) loop.spentMs += 200
+    servedBefore = loop.served.length
+  }
+  const facts = `${loop.served.length} requests in ${loop.spentMs} ms`
+  assert.ok(loop.served.length > 0.22 * loop.spentMs && loop.spentMs < 8000, facts)
+})

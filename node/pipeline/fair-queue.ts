@@ -1,0 +1,236 @@
+/**
+ * Decides whose work runs next on a busy member (docs/internals/pipeline.md "Sharing the thread").
+ *
+ * Connections with work wait in one queue, and each gets a short turn. Half of the time goes to the
+ * connection that has waited longest, which bounds every wait. The other half goes to the one that
+ * has used the least time lately, so a client that asks for little hardly notices the others.
+ *
+ * libuv accepts one connection per port and round, and every step of a handshake needs a further
+ * round. So clients are served in slices, with breaks in which the member accepts connections.
+ */
+import type { EventLoop } from '../../lib/base/ports.ts'
+import { Ring } from '../../lib/base/ring.ts'
+
+/** Long enough that the cost of a round, and of its write to the log, hardly matters. */
+export const SLICE_MS = 5
+/** Waiting connections share a slice, but shorter turns would mostly pay for system calls. */
+export const TURN_MIN_MS = 0.25
+/**
+ * While connections wait, connected clients keep a quarter of the time. They are only slowed down,
+ * whereas a client in the backlog may lose its session, and a probe behind it may time out.
+ */
+const SLICE_PER_BREAK: number = 1 / 3
+/** A slice makes up for a long break, but new connections wait no longer than this for it. */
+const SLICE_MAX_MS = 500
+/** The break between two slices ends when no connection waits, or at one of these limits. */
+const BREAK_MAX_CPU_MS = 15
+export const BREAK_MAX_MS = 250
+/** If its first round was long, a break lasts longer, or few connections would be accepted. */
+const BREAK_PER_FIRST_ROUND: number = 1 / 4
+/** Clients may use this much of a break, so that a reconnect storm doesn't hold them up. */
+const SERVED_PER_BREAK_MS = 1
+
+/** The time that a connection has used fades to about a third within this time. */
+const FADE_MS = 1000
+/** Sending is charged at a flat rate, because the kernel may run the receiver within that call. */
+const SEND_MS = 0.01
+/** Requests that wait count in advance, or a flood would begin with the best rank. */
+const MS_PER_WAITING_BYTE = 0.00003
+/** Rank 0 has used less than this. Each further rank has used up to twice as much. */
+const FIRST_RANK_MS = 0.032
+const CROWD_RANK = 10
+/**
+ * After a widespread notification or a reconnect storm, thousands of clients ask for little at the
+ * same time. So a connection has the last rank for this many turns after either event.
+ */
+const CROWD_TURNS = 2
+
+/** What the queue knows about one connection. */
+export class Usage {
+  usedMs = 0
+  usedAtMs = 0
+  crowdTurns: number = CROWD_TURNS
+  /** Its place in the order of arrival. */
+  place = 0
+
+  joinCrowd(): void {
+    this.crowdTurns = CROWD_TURNS
+  }
+
+  fadedMs(nowMs: number): number {
+    return this.usedMs * Math.exp((this.usedAtMs - nowMs) / FADE_MS)
+  }
+}
+
+interface Client {
+  readonly usage: Usage
+}
+
+/** For a member whose work takes no time, so that nothing ever waits. */
+export const TIMELESS_LOOP: EventLoop = {
+  monotonicMs: () => 0,
+  cpuMs: () => 0,
+  acceptedCount: () => 0,
+  soon: () => {},
+  nextRound: () => {},
+}
+
+export class FairQueue<T extends Client> {
+  readonly #loop: EventLoop
+  readonly #serve: (client: T) => void
+  /** The waiting clients by rank, each rank in the order of arrival. */
+  readonly #ranks = Array.from({ length: CROWD_RANK + 1 }, () => new Ring<T>())
+  #length = 0
+  #nextPlace = 0
+  /** The time of turns that overtook, less that of the other turns. */
+  #overtakingMs = 0
+  /** The client that has the thread, and since when. */
+  #running: T | undefined = undefined
+  #beganMs = 0
+  #turnEndMs = 0
+  /** Unless idle, `#endRound` is scheduled. */
+  #state: 'idle' | 'slice' | 'break' = 'idle'
+  #sliceEndMs = 0
+  #breakBeganCpuMs = 0
+  #breakEndCpuMs = 0
+  #breakEndMs = 0
+  #breakRounds = 0
+  #breakLeftMs = 0
+  #acceptedCount = 0
+
+  /** `serve` gives a client its turn, and then calls `end`. */
+  constructor(loop: EventLoop, serve: (client: T) => void) {
+    this.#loop = loop
+    this.#serve = serve
+  }
+
+  get length(): number {
+    return this.#length
+  }
+
+  /** Whether work may be done now: within a turn, or while the slice lasts and no client waits. */
+  hasTime(nowMs: number = this.#loop.monotonicMs()): boolean {
+    if (this.#state === 'idle') {
+      this.#beginSlice(nowMs, SLICE_MS)
+      this.#loop.soon(this.#endRound)
+    }
+    return nowMs < this.#turnEndMs || (this.#length === 0 && nowMs < this.#sliceEndMs)
+  }
+
+  /** Input of the client has arrived. Returns `hasTime`, and `end` must follow. */
+  begin(client: T): boolean {
+    this.#running = client
+    this.#beganMs = this.#loop.monotonicMs()
+    return this.hasTime(this.#beganMs)
+  }
+
+  /** Charges the client for its work. Call this before its output is sent. */
+  end(hasWorked: boolean): void {
+    const { usage } = this.#running!
+    this.#running = undefined
+    if (!hasWorked) return
+    const nowMs = this.#loop.monotonicMs()
+    usage.usedMs = usage.fadedMs(nowMs) + nowMs - this.#beganMs + SEND_MS
+    usage.usedAtMs = nowMs
+    if (usage.crowdTurns > 0) usage.crowdTurns--
+  }
+
+  /** The client gets one turn. Call this only after `hasTime` has returned false. */
+  add(client: T, waitingBytes: number): void {
+    const { usage } = client
+    const nowMs = this.#loop.monotonicMs()
+    const runningMs = client === this.#running ? nowMs - this.#beganMs : 0
+    const costMs = usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
+    const rank = Math.min(CROWD_RANK - 1, 32 - Math.clz32(costMs / FIRST_RANK_MS))
+    this.#ranks[usage.crowdTurns > 0 ? CROWD_RANK : rank]!.push(client)
+    usage.place = this.#nextPlace++
+    this.#length++
+  }
+
+  #serveSlice(): void {
+    for (let nowMs = this.#loop.monotonicMs(); this.#length > 0 && nowMs < this.#sliceEndMs; ) {
+      const oldest = this.#oldestRank()
+      const rank = this.#overtakingMs > 0 ? oldest : this.#bestRank()
+      const tookMs = this.#serveFirst(
+        rank,
+        nowMs,
+        Math.max(TURN_MIN_MS, SLICE_MS / 2 / this.#length),
+      )
+      const overtakingMs = this.#overtakingMs + (rank === oldest ? -tookMs : tookMs)
+      this.#overtakingMs = Math.max(-SLICE_MS / 2, overtakingMs)
+      nowMs += tookMs
+    }
+  }
+
+  #serveInBreak(): void {
+    while (this.#breakLeftMs > 0 && this.#length > this.#ranks[CROWD_RANK]!.length) {
+      this.#breakLeftMs -= this.#serveFirst(this.#bestRank(), this.#loop.monotonicMs(), TURN_MIN_MS)
+    }
+  }
+
+  /** Returns the time that the turn took. */
+  #serveFirst(rank: Ring<T>, nowMs: number, turnMs: number): number {
+    this.#length--
+    this.#turnEndMs = nowMs + turnMs
+    this.#running = rank.shift()!
+    this.#beganMs = nowMs
+    this.#serve(this.#running)
+    this.#turnEndMs = 0
+    return this.#loop.monotonicMs() - nowMs
+  }
+
+  #bestRank(): Ring<T> {
+    return this.#ranks.find(rank => rank.length > 0)!
+  }
+
+  #oldestRank(): Ring<T> {
+    let oldest = this.#ranks[0]!
+    let oldestPlace = Number.POSITIVE_INFINITY
+    for (const rank of this.#ranks) {
+      const first = rank.peek()
+      if (first === undefined || first.usage.place > oldestPlace) continue
+      oldest = rank
+      oldestPlace = first.usage.place
+    }
+    return oldest
+  }
+
+  #beginSlice(nowMs: number, lengthMs: number): void {
+    this.#state = 'slice'
+    this.#sliceEndMs = nowMs + lengthMs
+  }
+
+  /** While every round accepts a connection, slices and breaks last for several rounds. */
+  readonly #endRound = (): void => {
+    const acceptedCount = this.#loop.acceptedCount()
+    const hasAccepted = acceptedCount !== this.#acceptedCount
+    this.#acceptedCount = acceptedCount
+    if (!hasAccepted && this.#length === 0) {
+      this.#state = 'idle'
+      return
+    }
+    if (this.#state === 'break') this.#endBreakIfDue(hasAccepted)
+    if (this.#state === 'slice') this.#serveSlice()
+    if (this.#state === 'slice' && this.#loop.monotonicMs() >= this.#sliceEndMs) {
+      this.#state = 'break'
+      this.#breakBeganCpuMs = this.#loop.cpuMs()
+      this.#breakRounds = 0
+      this.#breakLeftMs = SERVED_PER_BREAK_MS
+    } else if (this.#state === 'break') this.#serveInBreak()
+    this.#loop.nextRound(this.#endRound)
+  }
+
+  #endBreakIfDue(hasAccepted: boolean): void {
+    const nowMs = this.#loop.monotonicMs()
+    const cpuMs = this.#loop.cpuMs()
+    // The first round handles all that has arrived during the slice, and could use up the break.
+    if (this.#breakRounds++ === 0) {
+      this.#breakEndMs = nowMs + BREAK_MAX_MS
+      const firstRoundMs = cpuMs - this.#breakBeganCpuMs
+      this.#breakEndCpuMs = cpuMs + Math.max(BREAK_MAX_CPU_MS, firstRoundMs * BREAK_PER_FIRST_ROUND)
+    }
+    if (hasAccepted && cpuMs < this.#breakEndCpuMs && nowMs < this.#breakEndMs) return
+    const earnedMs = (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK
+    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs, SLICE_MAX_MS)))
+  }
+}
