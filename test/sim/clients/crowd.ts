@@ -27,6 +27,8 @@ export function smallMemory(seed: number): Machine['memory'] {
 
 const PATH = '/large'
 const READERS = 24
+/** A large value then takes a whole slice, so that replies are sent in turns. */
+const REQUEST_MS = 0.2
 const VALUE_BYTES = 60_000
 const PERIOD = 251
 const PATTERN = Uint8Array.from({ length: VALUE_BYTES + PERIOD }, (_, i) => i % PERIOD)
@@ -45,6 +47,7 @@ export class Crowd {
   readonly #visitors: readonly Visitor[]
 
   constructor(world: World, machine: Machine) {
+    machine.loop?.setCost(REQUEST_MS)
     const readers = Array.from({ length: READERS }, (): Manner => 'reads')
     const manners: Manner[] = ['writes', 'stalls', 'leaks', 'hangs', ...readers]
     this.#visitors = manners.map(manner => new Visitor(world, machine, manner))
@@ -104,7 +107,6 @@ class Visitor implements ClientEnd {
     const socket = this.#socket
     socket.isGreedy = this.manner !== 'reads' && this.manner !== 'writes'
     if (!socket.isGreedy) this.#keepPinging()
-    socket.busyMs = this.#world.random.int(20)
     // The slowest readers need two session timeouts for one reply.
     if (this.manner === 'reads') socket.bytesPerMs = this.#world.random.pick([15, 30, 100])
     if (this.manner === 'writes') {

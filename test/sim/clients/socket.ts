@@ -8,6 +8,7 @@ import type { Machine } from '../machine/machine.ts'
 import type { Process } from '../machine/process.ts'
 import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
+import type { SimulatedLoop } from './loop.ts'
 
 export interface ClientEnd {
   onBytes(bytes: Uint8Array): void
@@ -23,8 +24,6 @@ export class Socket implements Transport {
   bytesPerMs: number = Number.POSITIVE_INFINITY
   /** The member may disconnect this client to free memory. */
   isGreedy = false
-  /** The member seems busy for this long whenever this client's output could wait. */
-  busyMs = 0
   /** Output that the client is too slow for. The buffers still belong to the member. */
   readonly #queued: Uint8Array[] = []
   readonly #world: World
@@ -33,6 +32,7 @@ export class Socket implements Transport {
   readonly #toClient: Uint8Array[] = []
   readonly #refused: Uint8Array[] = []
   #process: Process | undefined = undefined
+  #loop: SimulatedLoop | undefined = undefined
   #server: Server | undefined = undefined
   #connection: Connection | undefined = undefined
   #isPaused = false
@@ -92,6 +92,7 @@ export class Socket implements Transport {
   // --------------------------------------------------------------------------------- Transport
 
   send(bytes: Uint8Array, length: number): boolean {
+    this.#loop?.sent(length)
     if (this.bytesPerMs === Number.POSITIVE_INFINITY) {
       this.#deliver(bytes.slice(0, length))
       return true
@@ -103,12 +104,6 @@ export class Socket implements Transport {
   sendParts(parts: readonly Uint8Array[]): boolean {
     for (const part of parts) this.send(part, part.length)
     return this.#queued.length === 0
-  }
-
-  yieldIfBusy(): boolean {
-    if (this.busyMs === 0 || this.#queued.length > 0) return false
-    this.#process?.after(this.busyMs, () => this.#server?.pipeline.drained(this.#connection!))
-    return true
   }
 
   queuedBytes(): number {
@@ -155,11 +150,13 @@ export class Socket implements Transport {
     }
     this.#process = process
     this.#server = server
+    this.#loop = machine.loop
     process.endings.add(isPowerLost => {
       if (isPowerLost) this.silence()
       else this.end()
     })
     process.enter(() => {
+      this.#loop?.accepted()
       const remote = { address: '127.0.0.1', port: 1 }
       this.#connection = server.accept(this, remote, { secure: false })
       if (this.#connection === undefined) this.end()
@@ -202,7 +199,8 @@ export class Socket implements Transport {
 
   #hangUp(): void {
     this.#process?.enter(() => {
-      this.#server?.pipeline.turn(() => this.#connection?.close('the connection broke'))
+      if (this.#connection === undefined) return
+      this.#server?.pipeline.broke(this.#connection, 'the connection broke')
     })
   }
 

@@ -13,6 +13,7 @@ import { Server, type ServerPorts } from '../../../node/server.ts'
 import { RECORD_FILES } from '../../../node/storage/disk-records.ts'
 import { StorageError } from '../../../node/storage/storage-error.ts'
 import type { PeerDescription } from '../../../node/zab/peer.ts'
+import { SimulatedLoop } from '../clients/loop.ts'
 import type { SimNet } from '../sim-net.ts'
 import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
@@ -36,6 +37,7 @@ export type LogFacts = Readonly<Record<string, LogValue>>
 interface Run {
   readonly process: Process
   readonly disk: SimulatedDisk
+  readonly loop: SimulatedLoop
   network: SimulatedNetwork | undefined
   server: Server | undefined
   isStopping: boolean
@@ -92,6 +94,10 @@ export class Machine {
     return this.#run !== undefined
   }
 
+  get loop(): SimulatedLoop | undefined {
+    return this.#run?.loop
+  }
+
   get process(): Process | undefined {
     return this.#run?.process
   }
@@ -141,7 +147,15 @@ export class Machine {
     }
     const process = new Process(this.#world)
     const disk = new SimulatedDisk(this.#world, process, this.volume, this.device)
-    const run: Run = { process, disk, network: undefined, server: undefined, isStopping: false }
+    const loop = new SimulatedLoop(process, () => run.server)
+    const run: Run = {
+      process,
+      disk,
+      loop,
+      network: undefined,
+      server: undefined,
+      isStopping: false,
+    }
     this.#run = run
     this.starts++
     this.#world.trace(`${this.id} starts`)
@@ -241,6 +255,7 @@ export class Machine {
         wallMs: () => world.wallMs() + this.wallOffMs,
       },
       timers: process.timers,
+      loop: run.loop,
       random: world.random,
       hash: { digest: () => new Uint8Array(20) },
       log: this.#log(process),

@@ -113,4 +113,18 @@ export const SERVICE: readonly Mutant[] = [
     find: 'if (!isLocalRead || before > 0 ||',
     replace: 'if (!isLocalRead ||',
   },
+  {
+    name: 'clients that have used less time always overtake',
+    file: 'node/pipeline/fair-queue.ts',
+    find: 'this.#overtakingMs > 0 ? oldest : this.#bestRank()',
+    replace: 'this.#bestRank()',
+    scene: 'heavy clients saturate a member',
+  },
+  {
+    name: 'a session expires while its request waits for a turn',
+    file: 'node/pipeline/pipeline.ts',
+    find: '(each.isQueued && each.hasWork)',
+    replace: 'false',
+    scene: 'heavy clients saturate a member',
+  },
 ]

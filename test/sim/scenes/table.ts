@@ -1,4 +1,5 @@
 /** All named scenes: `npm run sim -- --scene relay`. */
+import { OVERLOADS } from '../clients/overloads.ts'
 import { apacheLeads } from './apache-leads.ts'
 import { clone } from './clone.ts'
 import { contested } from './contested.ts'
@@ -47,5 +48,6 @@ export const SCENES: readonly Scene[] = [
   ...TWO_ENSEMBLES,
   ...CORE_QUORUM,
   ...ORACLE,
+  ...OVERLOADS,
   ...CRASH_POINTS,
 ]
