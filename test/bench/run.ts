@@ -55,6 +55,11 @@ async function main(args: readonly string[]): Promise<void> {
     const { benchApps } = await import('./apps/run.ts')
     return await benchApps(parseOptions(args.slice(1), import.meta.dirname), command)
   }
+  if (args[0] === 'overloads') {
+    const { benchOverloads } = await import('./overloads/run.ts')
+    const all = ['--seconds', '8', ...args.slice(1)]
+    return await benchOverloads(parseOptions(all, import.meta.dirname), command)
+  }
   if (args[0] === 'etcd') {
     const all = ['--members', '3', ...args.slice(1)]
     return await benchEtcd(parseOptions(all, import.meta.dirname), command)

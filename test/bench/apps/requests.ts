@@ -24,9 +24,9 @@ export function watchChildren(path: string): Frame {
   return frame(OpCode.getChildren2, out => out.string(path).boolean(true))
 }
 
-/** Combines the requests into one transaction. */
-export function multi(parts: readonly Frame[]): Frame {
-  return frame(OpCode.multi, out => {
+/** Combines the requests into one transaction, or into a multiRead. */
+export function multi(parts: readonly Frame[], type: number = OpCode.multi): Frame {
+  return frame(type, out => {
     for (const { bytes } of parts) out.int(intAt(bytes, 8)).boolean(false).int(-1).raw(bytes, 12)
     out.int(-1).boolean(true).int(-1)
   })

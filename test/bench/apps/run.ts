@@ -131,19 +131,21 @@ async function takeTurns(
   return results
 }
 
-/** Runs whole steps, one after the other, for at least `timeMs`. */
+/** Runs whole steps, one after the other, for at least `timeMs`, or one step that is prepared. */
 async function measure(
   { name, ensemble: { pids }, bystander }: Servers,
   step: Step,
   timeMs: number,
 ): Promise<Round> {
+  await step.prepare?.()
+  const leastMs = step.prepare === undefined ? timeMs : 0
   // A JVM keeps compiling for minutes. That work ends eventually, so it isn't held against Apache.
   const cpuUs = (): number => pids.reduce((us, pid) => us - jvmCompilerUs(pid), timesOf(pids).cpuUs)
   const beforeUs = cpuUs()
   let steps = 0
   let tookMs = 0
   const stallMs = await bystander.watch(async () => {
-    for (const startedMs = performance.now(); tookMs < timeMs; steps++) {
+    for (const startedMs = performance.now(); steps === 0 || tookMs < leastMs; steps++) {
       await step()
       tookMs = performance.now() - startedMs
     }

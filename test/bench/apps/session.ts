@@ -15,8 +15,10 @@ import {
 } from '../load/frames.ts'
 
 const SESSION_TIMEOUT_MS = 40_000
-/** Java's client pings after ten idle seconds. */
-const PING_EVERY_MS = 10_000
+/** Java's client pings after ten idle seconds of that timeout. */
+const PING_PART: number = 1 / 4
+/** Clients give up a connection that is silent for this part of their timeout. */
+const PATIENT_PART: number = 2 / 3
 /** Enough for the path that a create returns, and for the path of an event. */
 const HEAD_BYTES = 256
 /** The frame's length, the xid, the zxid and the error code. */
@@ -37,6 +39,8 @@ export interface Reply {
 
 interface Call {
   readonly xid: number
+  /** The number of replies that it still waits for. */
+  left: number
   readonly resolve: (reply: Reply) => void
   readonly reject: (error: Error) => void
 }
@@ -46,11 +50,15 @@ export function stringAt(bytes: Buffer, at: number): string {
   return bytes.toString('utf8', at + 4, at + 4 + bytes.readInt32BE(at))
 }
 
+const repeated = new WeakMap<Frame, Frame>()
+
 export class Session {
+  replies = 0
+  readonly #timeoutMs: number
   readonly #head = Buffer.alloc(HEAD_BYTES)
   readonly #calls: Call[] = []
   readonly #watchers = new Map<string, () => void>()
-  readonly #pings = setInterval(() => this.#pingIfIdle(), PING_EVERY_MS).unref()
+  readonly #pings: NodeJS.Timeout
   #socket: Socket | undefined = undefined
   #ticket: SessionTicket = NO_SESSION
   #greeting: PromiseWithResolvers<void> | undefined = undefined
@@ -58,9 +66,16 @@ export class Session {
   #isIdle = true
   /** How much of the current frame has arrived. */
   #receivedBytes = 0
+  #silentSinceMs = 0
+  #longestSilenceMs = 0
 
-  static async open(address: Address): Promise<Session> {
-    const session = new Session()
+  private constructor(timeoutMs: number) {
+    this.#timeoutMs = timeoutMs
+    this.#pings = setInterval(() => this.#pingIfIdle(), timeoutMs * PING_PART).unref()
+  }
+
+  static async open(address: Address, timeoutMs: number = SESSION_TIMEOUT_MS): Promise<Session> {
+    const session = new Session(timeoutMs)
     await session.connect(address)
     return session
   }
@@ -88,16 +103,55 @@ export class Session {
       for (const call of this.#calls.splice(0)) call.reject(error)
     }
     socket.setNoDelay(true).on('error', fail).on('close', fail)
-    socket.write(connectFrame(SESSION_TIMEOUT_MS, this.#ticket))
+    socket.write(connectFrame(this.#timeoutMs, this.#ticket))
     await this.#greeting.promise
   }
 
   /** Rejects if the server answers with an error, or out of order. */
-  call(frame: Frame, xid: number = this.#nextXid++): Promise<Reply> {
+  call(frame: Frame, xid: number = this.#nextXid++, left: number = 1): Promise<Reply> {
     return new Promise((resolve, reject) => {
       this.#send(frame, xid)
-      this.#calls.push({ xid, resolve, reject })
+      if (this.#calls.push({ xid, left, resolve, reject }) === 1)
+        this.#silentSinceMs = performance.now()
     })
+  }
+
+  /** Pipelines the request, and resolves at the last reply. All copies have the same xid. */
+  callMany(frame: Frame, count: number): Promise<Reply> {
+    let all = repeated.get(frame)
+    if (all?.bytes.length !== frame.bytes.length * count) {
+      const one = Buffer.from(frame.bytes)
+      one.writeInt32BE(1, 4)
+      all = { ...frame, bytes: Buffer.alloc(one.length * count, one) }
+      repeated.set(frame, all)
+    }
+    return this.call(all, 1, count)
+  }
+
+  /** The longest time in which the session has waited for a reply and received nothing. */
+  get longestSilenceMs(): number {
+    const silenceMs = this.#calls.length === 0 ? 0 : performance.now() - this.#silentSinceMs
+    return Math.max(this.#longestSilenceMs, silenceMs)
+  }
+
+  /** Whether the server has closed the connection, or a real client would have given it up. */
+  get isLost(): boolean {
+    return this.#socket === undefined || this.longestSilenceMs > this.#timeoutMs * PATIENT_PART
+  }
+
+  get isAnswered(): boolean {
+    return this.#socket !== undefined && this.#calls.length === 0
+  }
+
+  resetFigures(): void {
+    this.replies = 0
+    this.#longestSilenceMs = 0
+  }
+
+  /** Ends the connection, and leaves the session to expire. */
+  drop(): void {
+    clearInterval(this.#pings)
+    this.#socket?.destroy()
   }
 
   /** Resolves at the next watch event for this path. */
@@ -132,6 +186,8 @@ export class Session {
   }
 
   #onRead(size: number): boolean {
+    this.#longestSilenceMs = this.longestSilenceMs
+    this.#silentSinceMs = performance.now()
     for (let at = 0; at < size; ) {
       const received = this.#receivedBytes
       const wanted = received < 4 ? 4 : 4 + this.#head.readInt32BE(0)
@@ -163,10 +219,14 @@ export class Session {
       this.#watchers.get(stringAt(this.#head, HEADER_BYTES + 8))?.()
       return
     }
-    const call = this.#calls.shift()
+    const call = this.#calls[0]
     if (call === undefined) throw new Error(`Received reply ${xid} without a request.`)
     const error = this.#head.readInt32BE(16)
-    if (xid !== call.xid || error !== 0) {
+    const isWrong = xid !== call.xid || error !== 0
+    this.replies++
+    if (--call.left > 0 && !isWrong) return
+    this.#calls.shift()
+    if (isWrong) {
       call.reject(new Error(`Request ${call.xid} received reply ${xid} with error code ${error}.`))
       return
     }

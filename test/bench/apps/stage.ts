@@ -7,14 +7,18 @@ const OPENED_TOGETHER = 32
 const MULTI_BYTES = 200_000
 
 /** Does one unit of the application's work, and resolves when all clients have finished it. */
-export type Step = () => Promise<unknown>
+export interface Step {
+  (): Promise<unknown>
+  /** Runs before each step, and is not measured. */
+  readonly prepare?: () => Promise<void>
+}
 /** Creates the znodes and sessions of a workload. */
 export type SetUp = (stage: Stage) => Promise<Step>
 
 export class Stage {
   readonly root: string
   readonly #addresses: readonly Address[]
-  readonly #sessions: Session[] = []
+  #sessions: Session[] = []
 
   private constructor(root: string, addresses: readonly Address[]) {
     this.root = root
@@ -28,6 +32,10 @@ export class Stage {
     return stage
   }
 
+  get all(): readonly Session[] {
+    return this.#sessions
+  }
+
   /** Consecutive numbers go round the members. */
   address(number: number): Address {
     return this.#addresses[number % this.#addresses.length]!
@@ -39,11 +47,11 @@ export class Stage {
   }
 
   /** Opens sessions, spread evenly over the members. `close` closes them. */
-  async sessions(count: number): Promise<Session[]> {
+  async sessions(count: number, timeoutMs?: number): Promise<Session[]> {
     const first = this.#sessions.length
     for (let done = 0; done < count; done += OPENED_TOGETHER) {
       const size = Math.min(OPENED_TOGETHER, count - done)
-      const group = times(size, i => Session.open(this.address(done + i)))
+      const group = times(size, i => Session.open(this.address(done + i), timeoutMs))
       this.#sessions.push(...(await Promise.all(group)))
     }
     return this.#sessions.slice(first)
@@ -61,6 +69,20 @@ export class Stage {
     }
     await Promise.all(this.#addresses.map((_, i) => this.writer(i).call(syncFrame('/'))))
     return zxid
+  }
+
+  /** Closes these sessions at the same time. */
+  async closeAll(sessions: readonly Session[]): Promise<void> {
+    const closed = new Set(sessions)
+    this.#sessions = this.#sessions.filter(session => !closed.has(session))
+    await Promise.all(sessions.map(session => session.close()))
+  }
+
+  /** As `close`, but drops connections whose remaining replies could take minutes. */
+  async leave(): Promise<void> {
+    for (const session of this.#sessions) if (!session.isAnswered) session.drop()
+    this.#sessions = this.#sessions.filter(({ isAnswered }) => isAnswered)
+    await this.close()
   }
 
   async close(): Promise<void> {

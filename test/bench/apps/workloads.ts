@@ -1,6 +1,7 @@
 /** The workloads of `npm run bench -- apps`. */
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { countZnodes, ephemerals, largeValues, protectedMultis } from './bursts.ts'
+import { closeProviders, listProviders } from './providers.ts'
 import { reconnect } from './reconnect.ts'
 import { replicatedLog } from './replicated-log.ts'
 import type { SetUp } from './stage.ts'
@@ -138,6 +139,22 @@ export const STRESS_TESTS: readonly AppWorkload[] = [
     members: 1,
     hasManySessions: true,
     setUp: clusterState(100, 10_000),
+  },
+  {
+    name: 'dump-10k',
+    title: '`cons` and `dump` list 10,000 sessions with ephemeral names of 700 bytes',
+    unit: 'both words',
+    members: 1,
+    hasManySessions: true,
+    setUp: listProviders(10_000),
+  },
+  {
+    name: 'close-10k',
+    title: '10,000 sessions with ephemeral names of 700 bytes close together',
+    unit: 'all sessions',
+    members: 1,
+    hasManySessions: true,
+    setUp: closeProviders(10_000),
   },
   {
     name: 'set-watches',

@@ -1,0 +1,143 @@
+/** `npm run bench -- overloads`: how a saturated member shares its time among clients. */
+import { rmSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
+import { limitCpu } from '../../interop/harness/cpu-limit.ts'
+import type { Contender } from '../apps/results.ts'
+import { Stage, type Step } from '../apps/stage.ts'
+import { BenchEnsemble } from '../ensemble.ts'
+import { prime } from '../load/run-load.ts'
+import type { BenchOptions } from '../options.ts'
+import { describeMachine, digits, thisMachine } from '../report.ts'
+import { build } from '../servers.ts'
+import { median } from '../statistics.ts'
+import { tableOf } from '../table.ts'
+import { connectLightClients } from './light-clients.ts'
+import { OVERLOADS, type Overload } from './loads.ts'
+
+const APACHE_HEAP_MB = 3000
+/** A limit of CPU time needs root. Without a limit, Apache's threads may use more than a core. */
+const CORES = process.getuid?.() === 0 ? [undefined, 0.25] : [undefined]
+
+const COLUMNS = {
+  lightP99Ms: 'Light client: p99, ms',
+  lightMaxMs: 'Light client: worst, ms',
+  silenceMs: 'Longest silence, ms',
+  lost: 'Clients lost',
+  stepMs: 'Step: median, ms',
+  stepMaxMs: 'Step: worst, ms',
+  repliesPerSecond: 'Replies per second',
+} as const
+type Figures = Readonly<Record<keyof typeof COLUMNS, number>>
+
+interface Row {
+  readonly load: Overload
+  readonly cores: number | undefined
+  readonly figures: Partial<Record<Contender, Figures>>
+}
+
+export async function benchOverloads(options: BenchOptions, command: string): Promise<void> {
+  const { only, isAlone, against, work, out, primeMs, timeMs } = options
+  const names: Contender[] = isAlone ? ['ours'] : ['ours', 'apache']
+  if (against !== undefined) names.push('other')
+  const wanted = OVERLOADS.filter(({ name }) => only.length === 0 || only.some(is => is.test(name)))
+  const rows = CORES.flatMap(cores => wanted.map((load): Row => ({ load, cores, figures: {} })))
+  const machine = thisMachine()
+  await build()
+  rmSync(work, { recursive: true, force: true })
+  for (const name of names) {
+    const kind = name === 'apache' ? 'apache' : 'ours'
+    const server = await BenchEnsemble.make(kind, join(work, name), 1)
+    const member = server.members[0]!
+    member.heapMb = APACHE_HEAP_MB
+    if (name === 'other' && against !== undefined) member.entry = resolve(against)
+    await server.start()
+    await prime(server, primeMs)
+    for (const [i, row] of rows.entries()) {
+      const stage = await Stage.open(`/overload-${i}`, [{ port: member.port }])
+      const figures = await measure(row, stage, member.pid, timeMs)
+      row.figures[name] = figures
+      process.stderr.write(
+        `${row.load.name} ${row.cores ?? ''} ${name}: ${JSON.stringify(figures, (_, n: unknown) => (typeof n === 'number' ? Math.round(n) : n))}\n`,
+      )
+    }
+    await server.remove()
+  }
+  for (const other of names.slice(1)) process.stdout.write(`\n${tableFor(rows, other)}\n`)
+  if (isAlone) return
+  const page = [
+    '# Overloads of one member of zkcluster and of Apache ZooKeeper 3.9.6',
+    tableOf(
+      ['Name', 'Load', 'Step'],
+      wanted.map(({ name, title, step }) => [`\`${name}\``, title, step]),
+    ),
+    tableFor(rows, 'apache'),
+    `See the [method](../README.md#overloads). The results come from \`${command}\`: ${describeMachine(machine)}`,
+  ]
+  writeFileSync(join(out, 'overloads.md'), `${page.join('\n\n')}\n`)
+}
+
+async function measure(
+  { load, cores }: Row,
+  stage: Stage,
+  pid: number,
+  timeMs: number,
+): Promise<Figures> {
+  const askLightly = await connectLightClients(stage.address(0).port)
+  const { loops, timed } = await load.setUp(stage)
+  const sessions = stage.all
+  for (const session of sessions) session.resetFigures()
+  const removeLimit = cores === undefined ? undefined : limitCpu(pid, cores)
+  const beganMs = performance.now()
+  let isOver = false
+  const stepsMs: number[] = []
+  const repeat = async (step: Step): Promise<void> => {
+    while (!isOver) await step()
+  }
+  // A step that hasn't ended counts with the time that it has taken so far.
+  let stepBeganMs: number | undefined
+  const timedStep = async (): Promise<void> => {
+    stepBeganMs = performance.now()
+    await timed()
+    stepsMs.push(performance.now() - stepBeganMs)
+    stepBeganMs = undefined
+    await pause(100)
+  }
+  for (const step of [...loops, timedStep]) {
+    repeat(step).catch((error: unknown) => {
+      if (!isOver && !sessions.some(({ isLost }) => isLost)) throw error
+    })
+  }
+  const waits = (await askLightly(timeMs).finally(removeLimit)).toSorted((a, b) => a - b)
+  const endMs = performance.now()
+  isOver = true
+  const openMs = stepBeganMs === undefined ? 0 : endMs - stepBeganMs
+  const figures = {
+    lightP99Ms: waits[Math.ceil(waits.length * 0.99) - 1]!,
+    lightMaxMs: waits.at(-1)!,
+    silenceMs: Math.max(...sessions.map(({ longestSilenceMs }) => longestSilenceMs)),
+    lost: sessions.filter(({ isLost }) => isLost).length,
+    stepMs: stepsMs.length === 0 ? openMs : median(stepsMs),
+    stepMaxMs: Math.max(openMs, ...stepsMs),
+    repliesPerSecond:
+      (sessions.reduce((sum, { replies }) => sum + replies, 0) * 1000) / (endMs - beganMs),
+  }
+  await stage.leave()
+  return figures
+}
+
+function tableFor(rows: readonly Row[], other: Contender): string {
+  const fields = Object.keys(COLUMNS) as (keyof Figures)[]
+  const lines = rows.map(({ load, cores, figures }) => [
+    `\`${load.name}\``,
+    cores === undefined ? 'none' : `${cores} cores`,
+    ...fields.map(field => {
+      const pair = [figures.ours![field], figures[other]![field]]
+      return pair.map(field === 'lost' ? String : digits).join(' / ')
+    }),
+  ])
+  return [
+    `Each pair of figures is zkcluster / ${other === 'apache' ? 'Apache' : 'the other build'}.`,
+    tableOf(['Name', 'CPU limit', ...Object.values(COLUMNS)], lines),
+  ].join('\n\n')
+}
