@@ -10,6 +10,7 @@ import { type Pieces, sorted } from '../../lib/base/slices.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
+import { AsciiLines, PIECE_LENGTH } from './ascii-lines.ts'
 import { NOT_SERVING } from './commands.ts'
 import { resetServerStats } from './gauges.ts'
 import { mntrText } from './mntr.ts'
@@ -145,39 +146,32 @@ function* consText(view: AdminView): Pieces {
 }
 
 function* connectionLines(view: AdminView, isBrief: boolean): Pieces {
-  for (const connection of view.connections()) yield `${connectionLine(connection, isBrief)}\n`
+  const out = new AsciiLines()
+  for (const connection of view.connections()) {
+    const { remote, sessionId } = connection
+    out.text(' ').text(javaSocketAddress(remote.address, remote.port))
+    out.text('[').number(connection.interestOps)
+    out.text('](queued=').number(connection.outstandingRequests)
+    out.text(',recved=').number(connection.packetsReceived)
+    out.text(',sent=').number(connection.packetsSent)
+    if (!isBrief && sessionId !== 0n) writeSessionFacts(out, connection)
+    if (out.text(')\n').isFull) yield out.take()
+  }
+  yield out.take()
 }
 
-function connectionLine(connection: ConnectionView, isBrief: boolean): string {
-  const { remote, sessionId } = connection
-  const counts = [
-    `queued=${connection.outstandingRequests}`,
-    `recved=${connection.packetsReceived}`,
-    `sent=${connection.packetsSent}`,
-  ]
-  if (!isBrief && sessionId !== 0n) counts.push(...sessionFacts(connection))
-  const operations = connection.interestOps.toString(16)
-  const address = javaSocketAddress(remote.address, remote.port)
-  return ` ${address}[${operations}](${counts.join(',')})`
-}
-
-function sessionFacts(connection: ConnectionView): string[] {
-  const facts = [
-    `sid=${hex(connection.sessionId)}`,
-    `lop=${operationName(connection.lastOperation)}`,
-    `est=${Math.floor(connection.establishedAtMs)}`,
-    `to=${connection.sessionTimeoutMs}`,
-  ]
-  if (connection.lastCxid >= 0) facts.push(`lcxid=${hex(BigInt(connection.lastCxid))}`)
-  facts.push(
-    `lzxid=${hex(connection.lastZxid)}`,
-    `lresp=${Math.floor(connection.lastResponseAtMs)}`,
-    `llat=${Math.floor(connection.lastLatencyMs)}`,
-    `minlat=${Math.floor(connection.minLatencyMs)}`,
-    `avglat=${Math.floor(connection.averageLatencyMs)}`,
-    `maxlat=${Math.floor(connection.maxLatencyMs)}`,
-  )
-  return facts
+function writeSessionFacts(out: AsciiLines, connection: ConnectionView): void {
+  out.text(',sid=').hex(connection.sessionId)
+  out.text(',lop=').text(operationName(connection.lastOperation))
+  out.text(',est=').number(connection.establishedAtMs)
+  out.text(',to=').number(connection.sessionTimeoutMs)
+  if (connection.lastCxid >= 0) out.text(',lcxid=').hex(BigInt(connection.lastCxid))
+  out.text(',lzxid=').hex(connection.lastZxid)
+  out.text(',lresp=').number(connection.lastResponseAtMs)
+  out.text(',llat=').number(connection.lastLatencyMs)
+  out.text(',minlat=').number(connection.minLatencyMs)
+  out.text(',avglat=').number(connection.averageLatencyMs)
+  out.text(',maxlat=').number(connection.maxLatencyMs)
 }
 
 function resetConnections(view: AdminView): string {
@@ -275,10 +269,12 @@ function* collected<T>(items: Iterable<T>): Generator<string, T[]> {
 
 function* sessionSets(buckets: readonly ExpiryBucket[]): Pieces {
   const count = buckets.reduce((sum, bucket) => sum + bucket.sessions.length, 0)
+  const out = new AsciiLines()
   yield `Session Sets (${buckets.length})/(${count}):\n`
   for (const { expiresAtMs, sessions } of buckets.toSorted(byExpiry)) {
     yield `${sessions.length} expire at ${javaDate(expiresAtMs)}:\n`
-    for (const { id } of sessions) yield `\t${hex(id)}\n`
+    for (const { id } of sessions) if (out.text('\t').hex(id).text('\n').isFull) yield out.take()
+    yield out.take()
   }
 }
 
@@ -289,28 +285,45 @@ function byExpiry(a: { expiresAtMs: number }, b: { expiresAtMs: number }): numbe
 function* ephemeralsText(view: AdminView): Pieces {
   const ephemerals = view.ephemerals()
   yield `ephemeral nodes dump:\nSessions with Ephemerals (${ephemerals.size}):\n`
+  let text = ''
   for (const [owner, paths] of ephemerals) {
-    yield `${hex(owner)}:\n`
-    for (const path of paths) yield `\t${path}\n`
+    text += `${hex(owner)}:\n`
+    for (const path of paths) {
+      text += `\t${path}\n`
+      if (text.length < PIECE_LENGTH) continue
+      yield text
+      text = ''
+    }
   }
+  yield text
 }
 
+const CONNECTIONS_PER_PIECE = 64
+
+interface ExpirySet {
+  readonly expiresAtMs: number
+  readonly connections: Pick<ConnectionView, 'remote' | 'sessionId'>[]
+}
+
+/** Dates show only whole seconds, so the connections of one second form a set. */
 function* expiryText(view: AdminView): Pieces {
-  const connections = yield* sorted(yield* collected(view.connections()), byExpiry)
-  const counts = new Map<number, number>()
-  for (const { expiresAtMs } of connections) {
-    counts.set(expiresAtMs, (counts.get(expiresAtMs) ?? 0) + 1)
-    yield ''
+  const sets = new Map<number, ExpirySet>()
+  let count = 0
+  for (const { expiresAtMs, remote, sessionId } of view.connections()) {
+    const second = Math.floor(expiresAtMs / 1000)
+    const set = sets.get(second) ?? { expiresAtMs, connections: [] }
+    if (set.connections.push({ remote, sessionId }) === 1) sets.set(second, set)
+    if (++count % CONNECTIONS_PER_PIECE === 0) yield ''
   }
-  yield `Connections dump:\nConnections Sets (${counts.size})/(${connections.length}):\n`
-  let last: number | undefined
-  for (const { expiresAtMs, remote, sessionId } of connections) {
-    if (expiresAtMs !== last) {
-      yield `${counts.get(expiresAtMs)} expire at ${javaDate(expiresAtMs)}:\n`
-      last = expiresAtMs
+  yield `Connections dump:\nConnections Sets (${sets.size})/(${count}):\n`
+  const out = new AsciiLines()
+  for (const { connections, expiresAtMs } of yield* sorted([...sets.values()], byExpiry)) {
+    yield `${connections.length} expire at ${javaDate(expiresAtMs)}:\n`
+    for (const { remote, sessionId } of connections) {
+      out.text('\tip: ').text(javaSocketAddress(remote.address, remote.port))
+      if (out.text(' sessionId: ').hex(sessionId).text('\n').isFull) yield out.take()
     }
-    const address = javaSocketAddress(remote.address, remote.port)
-    yield `\tip: ${address} sessionId: ${hex(sessionId)}\n`
+    yield out.take()
   }
 }
 

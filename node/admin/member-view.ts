@@ -306,6 +306,8 @@ export class MemberView implements AdminView {
       const { listener, stats, session } = connection
       if (isSecure !== undefined && listener.secure !== isSecure) continue
       const silenceMs = session?.timeoutMs ?? this.#config.client.sessionlessTimeoutMs
+      // Spreading them into the view would take longer than all the rest.
+      const { lastLatencyMs, minLatencyMs, maxLatencyMs, averageLatencyMs } = stats.latencies()
       yield {
         remote: connection.remote,
         secure: listener.secure,
@@ -321,7 +323,10 @@ export class MemberView implements AdminView {
         lastCxid: stats.lastCxid,
         lastZxid: stats.lastZxid as Zxid,
         lastResponseAtMs: Math.floor(stats.lastResponseAtMs),
-        ...stats.latencies(),
+        lastLatencyMs,
+        minLatencyMs,
+        maxLatencyMs,
+        averageLatencyMs,
         expiresAtMs: Math.round(wallMs + connection.heardAtMs + silenceMs - nowMs),
       }
     }

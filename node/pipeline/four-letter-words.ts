@@ -54,6 +54,8 @@ function argumentOf(bytes: Uint8Array): bigint | undefined {
   return new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(WORD_BYTES)
 }
 
+/** Text is encoded in parts, so that its buffers stay small enough to be used again. */
+const PART_LENGTH: number = 16 << 10
 /** Pause before a slow reader is checked again. */
 const SLOW_READER_MS = 20
 
@@ -87,9 +89,13 @@ function sendSlice(
 ): void {
   try {
     const { text, isLast } = pipeline.ports.slices.take(pieces)
-    const out = connection.out()
-    const at = out.reserve(utf8MaxLength(text))
-    out.length = encodeUtf8(text, out.bytes, at)
+    for (let from = 0; from < text.length; from += PART_LENGTH) {
+      const part = text.slice(from, from + PART_LENGTH)
+      const out = connection.out()
+      const at = out.reserve(utf8MaxLength(part))
+      out.length = encodeUtf8(part, out.bytes, at)
+      connection.output.flushIfLarge()
+    }
     // The client still reads its answer, so it counts as heard from.
     connection.heardAtMs = pipeline.time.nowMs
     if (!isLast) return

@@ -1,0 +1,64 @@
+import { highWord, lowWord } from '../../lib/wire/ids.ts'
+import { decodeUtf8 } from '../../lib/wire/utf8.ts'
+
+/** Pieces of this length are few enough, and each still takes far less than a millisecond. */
+export const PIECE_LENGTH = 4096
+/** More than any line about a connection. */
+const LINE_MAX_BYTES = 1024
+const DIGITS = '0123456789abcdef'
+
+/**
+ * Builds short lines of ASCII from many small parts. With strings, each number and each part would
+ * be an object, and a line about a connection would take several times as long.
+ */
+export class AsciiLines {
+  readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)
+  #length = 0
+
+  /** Check this after each line, and call `take` if it is true. */
+  get isFull(): boolean {
+    return this.#length >= PIECE_LENGTH
+  }
+
+  take(): string {
+    const text = decodeUtf8(this.#bytes, 0, this.#length)
+    this.#length = 0
+    return text
+  }
+
+  text(text: string): this {
+    const bytes = this.#bytes
+    const at = this.#length
+    for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i)
+    this.#length = at + text.length
+    return this
+  }
+
+  /** In decimal, rounded down. */
+  number(value: number): this {
+    const whole = Math.floor(value)
+    if (whole < 0 || !Number.isSafeInteger(whole)) return this.text(String(whole))
+    for (let limit = 10; limit <= whole; limit *= 10) this.#length++
+    let at = this.#length++
+    let rest = whole
+    do {
+      const next = Math.floor(rest / 10)
+      this.#bytes[at--] = DIGITS.charCodeAt(rest - next * 10)
+      rest = next
+    } while (rest > 0)
+    return this
+  }
+
+  /** As `hex` of `ids.ts`. */
+  hex(value: bigint): this {
+    const high = highWord(value)
+    const low = lowWord(value)
+    const bits = high === 0 ? 32 - Math.clz32(low | 1) : 64 - Math.clz32(high)
+    this.text('0x')
+    for (let shift = (bits - 1) & ~3; shift >= 0; shift -= 4) {
+      const digit = (shift >= 32 ? high >>> (shift - 32) : low >>> shift) & 15
+      this.#bytes[this.#length++] = DIGITS.charCodeAt(digit)
+    }
+    return this
+  }
+}
