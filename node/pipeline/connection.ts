@@ -184,6 +184,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Set while it holds bytes. They follow the chunks. */
   #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
+  #framesBytes = 0
   readonly #cutter: FrameCutter
   readonly #owner: ConnectionOwner
 
@@ -261,6 +262,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   frame(bytes: Uint8Array, start: number, end: number): boolean {
+    this.#framesBytes += end - start
     return this.#owner.onFrame(this, bytes, start, end) && this.isOpen && !this.isDropped
   }
 
@@ -339,6 +341,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** As `resume`, for a caller that continues with `takeFrames` and `adjustReading`. */
   clearPause(reason: Pause): void {
     this.#pauses &= ~reason
+  }
+
+  get handledBytes(): number {
+    return this.#framesBytes + this.output.sentBytes + this.output.length
   }
 
   get isQueued(): boolean {

@@ -7,6 +7,7 @@ interface Client {
   readonly name: string
   readonly costMs: number
   readonly usage: Usage
+  handledBytes: number
   /** It sends its next request as soon as it has a reply. */
   readonly isLooping: boolean
 }
@@ -14,12 +15,20 @@ interface Client {
 /** Like libuv, it accepts one connection per round, which takes 1 ms. */
 class Loop extends TestLoop {
   backlog = 0
+  /** The process stands still for this long during the next request. */
+  pauseMs = 0
   readonly served: string[] = []
   readonly queue = new FairQueue<Client>(this, client => this.#serve(client))
   readonly #readable: Client[] = []
 
   client(name: string, costMs = 1, isLooping = false): Client {
-    return { name, costMs, isLooping, usage: Object.assign(new Usage(), { crowdTurns: 0 }) }
+    return {
+      name,
+      costMs,
+      isLooping,
+      handledBytes: 0,
+      usage: Object.assign(new Usage(), { crowdTurns: 0 }),
+    }
   }
 
   addReaders(count: number, costMs = 1) {
@@ -56,7 +65,9 @@ class Loop extends TestLoop {
   }
 
   #serve(client: Client) {
-    this.spentMs += client.costMs
+    this.spentMs += client.costMs + this.pauseMs
+    this.pauseMs = 0
+    client.handledBytes += client.costMs * 100_000
     this.served.push(client.name)
     this.queue.end(true)
     if (client.isLooping) this.#readable.push(client)
@@ -88,6 +99,16 @@ for (const [count, costMs] of [
     }
   })
 }
+
+test('a pause of the process does not cost the client that was running its rank', () => {
+  const loop = new Loop()
+  const light = loop.client('light', 0.015)
+  loop.pauseMs = 500
+  loop.waitOf(light)
+  loop.addReaders(100)
+  loop.run(500)
+  assert.ok(loop.waitOf(light) <= SLICE_MS + 1)
+})
 
 test('a client waits with the others after it was part of a crowd, or if it sends much', () => {
   const loop = new Loop()

@@ -34,6 +34,12 @@ const SERVED_PER_BREAK_MS = 1
 const FADE_MS = 1000
 /** Sending is charged at a flat rate, because the kernel may run the receiver within that call. */
 const SEND_MS = 0.01
+/**
+ * A turn is charged no more than its bytes can explain. The rest was a garbage collection or a pause
+ * of the process, which must not cost a client its rank.
+ */
+const CHARGED_MAX_MS = 0.1
+const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /** Requests that wait count in advance, or a flood would begin with the best rank. */
 const MS_PER_WAITING_BYTE = 0.00003
 /** Rank 0 has used less than this. Each further rank has used up to twice as much. */
@@ -64,6 +70,8 @@ export class Usage {
 
 interface Client {
   readonly usage: Usage
+  /** The size of all its requests that were executed, and of all its output. */
+  readonly handledBytes: number
 }
 
 /** For a member whose work takes no time, so that nothing ever waits. */
@@ -87,6 +95,7 @@ export class FairQueue<T extends Client> {
   /** The client that has the thread, and since when. */
   #running: T | undefined = undefined
   #beganMs = 0
+  #beganBytes = 0
   #turnEndMs = 0
   /** Unless idle, `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
@@ -119,18 +128,18 @@ export class FairQueue<T extends Client> {
 
   /** Input of the client has arrived. Returns `hasTime`, and `end` must follow. */
   begin(client: T): boolean {
-    this.#running = client
-    this.#beganMs = this.#loop.monotonicMs()
+    this.#run(client, this.#loop.monotonicMs())
     return this.hasTime(this.#beganMs)
   }
 
   /** Charges the client for its work. Call this before its output is sent. */
   end(hasWorked: boolean): void {
-    const { usage } = this.#running!
+    const client = this.#running!
+    const { usage } = client
     this.#running = undefined
     if (!hasWorked) return
     const nowMs = this.#loop.monotonicMs()
-    usage.usedMs = usage.fadedMs(nowMs) + nowMs - this.#beganMs + SEND_MS
+    usage.usedMs = usage.fadedMs(nowMs) + this.#costMs(client, nowMs) + SEND_MS
     usage.usedAtMs = nowMs
     if (usage.crowdTurns > 0) usage.crowdTurns--
   }
@@ -139,12 +148,23 @@ export class FairQueue<T extends Client> {
   add(client: T, waitingBytes: number): void {
     const { usage } = client
     const nowMs = this.#loop.monotonicMs()
-    const runningMs = client === this.#running ? nowMs - this.#beganMs : 0
+    const runningMs = client === this.#running ? this.#costMs(client, nowMs) : 0
     const costMs = usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
     const rank = Math.min(CROWD_RANK - 1, 32 - Math.clz32(costMs / FIRST_RANK_MS))
     this.#ranks[usage.crowdTurns > 0 ? CROWD_RANK : rank]!.push(client)
     usage.place = this.#nextPlace++
     this.#length++
+  }
+
+  #run(client: T, nowMs: number): void {
+    this.#running = client
+    this.#beganMs = nowMs
+    this.#beganBytes = client.handledBytes
+  }
+
+  #costMs({ handledBytes }: T, nowMs: number): number {
+    const bytes = Math.max(0, handledBytes - this.#beganBytes)
+    return Math.min(nowMs - this.#beganMs, CHARGED_MAX_MS + bytes * CHARGED_MAX_MS_PER_BYTE)
   }
 
   #serveSlice(): void {
@@ -172,9 +192,9 @@ export class FairQueue<T extends Client> {
   #serveFirst(rank: Ring<T>, nowMs: number, turnMs: number): number {
     this.#length--
     this.#turnEndMs = nowMs + turnMs
-    this.#running = rank.shift()!
-    this.#beganMs = nowMs
-    this.#serve(this.#running)
+    const client = rank.shift()!
+    this.#run(client, nowMs)
+    this.#serve(client)
     this.#turnEndMs = 0
     return this.#loop.monotonicMs() - nowMs
   }
