@@ -235,6 +235,10 @@ test('an archiver leaves its timeline after a take-over, but not because another
 })
 
 test('a window reaches the latest time of any of its objects', () => {
-  for (const last of [segment(5, 6, 150), copy(5, 150)])
-    equal(windowOf(catalog(OLD, last), NEWEST).untilMs, 200)
+  const latestMs = 200
+  const earlier = [...copy(1, 100), segment(1, 5, latestMs)]
+  const lasts = { segment: segment(5, 6, latestMs - 50), copy: copy(5, latestMs - 50) }
+  for (const [kind, last] of Object.entries(lasts)) {
+    equal(windowOf(catalog(earlier, last), NEWEST).untilMs, latestMs, `a last ${kind} with an older time`)
+  }
 })

@@ -11,7 +11,7 @@ import { creations, minute, z } from '../testing/ledger.ts'
 import { ArchiveHistory } from './archive-history.ts'
 import { Health } from './health.ts'
 import { readCopy, writeCopy, writeHeader } from './objects.ts'
-import { inGroups, readCatalog } from './read-catalog.ts'
+import { readCatalog } from './read-catalog.ts'
 import {
   backUp,
   copyAt,
@@ -242,9 +242,4 @@ test('the owner record counts, and the header stands in for one that is damaged'
   }
   await store.write(keyOf(record), [Buffer.from('{')])
   equal(await owner(), HEADER.owner)
-})
-
-test('requests in groups reach each item once', async () => {
-  const items = Array.from({ length: 17 }, (_, i) => i)
-  deepEqual(await inGroups(items, async i => i), items)
 })

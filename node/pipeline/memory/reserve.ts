@@ -16,8 +16,8 @@ import type { PendingNode } from '../pending-nodes.ts'
 const SESSION_PART: number = 1 / 64
 const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
 /** An epoch or a count, or the address that Curator writes by default. */
-const TINY_VALUE_MAX_BYTES = 40
-const PATH_MAX_BYTES = 1024
+export const TINY_VALUE_MAX_BYTES = 40
+export const PATH_MAX_BYTES = 1024
 /** For a quota, or for a short ACL list. */
 const RULE_MAX_BYTES: number = 4 << 10
 /**

@@ -16,7 +16,7 @@ import { PendingChanges } from '../pending-changes.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { TestMember } from '../testing/member.ts'
-import { Reserve } from './reserve.ts'
+import { PATH_MAX_BYTES, Reserve, TINY_VALUE_MAX_BYTES } from './reserve.ts'
 
 /** Leaves 7.5 MiB for the tree, and 512 KiB as the reserve. */
 const SMALL = { memoryLimitInMb: 64 }
@@ -273,21 +273,24 @@ test('the reserve takes counters and containers, but no long values or paths', (
   member.settle()
   member.pipeline.memory.tree.ofOthers = { bytes: member.database.tree.footprintBytes }
   const bytes = (length: number) => new Uint8Array(length)
-  for (const [xid, err] of [
-    [client.setData('/counter', bytes(41)), notReadOnly],
-    [client.setData('/counter', bytes(40)), ok],
-    [client.create('/container', bytes(41), CreateMode.container), notReadOnly],
-    [client.create('/'.padEnd(1025, 'x'), null, ephemeral), notReadOnly],
-    [client.create('/lock', null, ephemeral), ok],
-    [client.setData('/lock', bytes(3000)), ok],
-    [client.create('/second', bytes(3000), ephemeral), notReadOnly],
-    [client.setData('/lock', null), ok],
-    [client.create('/second', bytes(3000), ephemeral), ok],
+  const tiny = bytes(TINY_VALUE_MAX_BYTES)
+  const longer = bytes(TINY_VALUE_MAX_BYTES + 1)
+  const longPath = '/'.padEnd(PATH_MAX_BYTES + 1, 'x')
+  for (const [what, xid, err] of [
+    ['a long counter', client.setData('/counter', longer), notReadOnly],
+    ['a short counter', client.setData('/counter', tiny), ok],
+    ['a long container', client.create('/container', longer, CreateMode.container), notReadOnly],
+    ['a long path', client.create(longPath, null, ephemeral), notReadOnly],
+    ['an empty lock', client.create('/lock', null, ephemeral), ok],
+    ['a value for the lock', client.setData('/lock', bytes(3000)), ok],
+    ['a second value', client.create('/second', bytes(3000), ephemeral), notReadOnly],
+    ['emptying the lock', client.setData('/lock', null), ok],
+    ['the second value after that', client.create('/second', bytes(3000), ephemeral), ok],
   ] as const)
-    assert.equal(errorOf(client, xid), err, `request ${xid}`)
+    assert.equal(errorOf(client, xid), err, what)
   const { type, write } = requestOf('createContainer', {
     path: '/container',
-    data: bytes(40),
+    data: tiny,
     acl: OPEN,
     flags: CreateMode.container,
   })
