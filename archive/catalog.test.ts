@@ -239,6 +239,10 @@ test('a window reaches the latest time of any of its objects', () => {
   const earlier = [...copy(1, 100), segment(1, 5, latestMs)]
   const lasts = { segment: segment(5, 6, latestMs - 50), copy: copy(5, latestMs - 50) }
   for (const [kind, last] of Object.entries(lasts)) {
-    equal(windowOf(catalog(earlier, last), NEWEST).untilMs, latestMs, `a last ${kind} with an older time`)
+    equal(
+      windowOf(catalog(earlier, last), NEWEST).untilMs,
+      latestMs,
+      `a last ${kind} with an older time`,
+    )
   }
 })

@@ -4,12 +4,12 @@
  */
 import { hex } from '../lib/wire/ids.ts'
 import { type Catalog, type Timeline, type Window, windowText } from './catalog.ts'
-import { headsOf, lineOf } from './descent.ts'
+import { headsOf, timelinesInLine } from './descent.ts'
 import { ArchiveError } from './errors.ts'
 import { isBeyond, type Target, targetText, timeText } from './target.ts'
 
 /** What the user has said about the timeline. */
-export interface Choice {
+export interface TimelineChoice {
   /** The name of the only timeline to consider. */
   readonly timeline?: string | undefined
   /**
@@ -53,12 +53,12 @@ function question(what: string, timelines: readonly Timeline[]): ArchiveError {
 /** Returns the timelines to search. Throws ArchiveError if none matches the choice. */
 export function timelinesOf(
   { location, timelines }: Catalog,
-  { timeline, owner }: Choice,
+  { timeline, owner }: TimelineChoice,
 ): readonly Timeline[] {
   if (timelines.length === 0) throw new ArchiveError('target', `${location} holds no backup`)
   if (timeline === undefined) {
     const owned = timelines.filter(({ header }) => owner !== undefined && header?.owner === owner)
-    const lines = new Set(owned.flatMap(each => lineOf(timelines, each)))
+    const lines = new Set(owned.flatMap(each => timelinesInLine(timelines, each)))
     return lines.size === 0 ? timelines : timelines.filter(each => lines.has(each))
   }
   const found = timelines.filter(({ name }) => name === timeline)
@@ -67,7 +67,7 @@ export function timelinesOf(
 }
 
 /** Returns the timeline with the newest state. Throws ArchiveError if there isn't exactly one. */
-export function newestOf(catalog: Catalog, choice: Choice): Timeline {
+export function newestTimeline(catalog: Catalog, choice: TimelineChoice): Timeline {
   const heads = headsOf(timelinesOf(catalog, choice))
   const [head] = heads
   if (head === undefined || heads.length > 1) {
@@ -88,9 +88,9 @@ function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boo
  * Returns the window that contains the target. Otherwise throws an ArchiveError that lists the
  * windows.
  */
-export function windowOf(catalog: Catalog, target: Target, choice: Choice = {}): Window {
+export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoice = {}): Window {
   const all = timelinesOf(catalog, choice)
-  const timelines = target.kind === 'newest' ? [newestOf(catalog, choice)] : all
+  const timelines = target.kind === 'newest' ? [newestTimeline(catalog, choice)] : all
   const isHolding = (window: Window): boolean => holds(window, target)
   const named = 'history' in target ? target.history : undefined
   const holders = timelines.filter(

@@ -130,6 +130,6 @@ export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
 }
 
 /** Returns the timeline, its predecessors, and the other timelines of the same history. */
-export function lineOf<T extends Descent>(all: readonly T[], last: T): readonly T[] {
+export function timelinesInLine<T extends Descent>(all: readonly T[], last: T): readonly T[] {
   return all.filter(each => each.history === last.history || succeeds(last, each))
 }

@@ -15,9 +15,9 @@ import { borrowedSnapshotSource, damage } from '../node/storage/snapshot.ts'
 import { StorageError } from '../node/storage/storage-error.ts'
 import { scanLogs } from '../node/storage/txn-log.ts'
 import type { Database } from '../node/tree/database.ts'
-import { newestTrace as newestStat } from '../node/tree/last-write.ts'
+import { newestStatChange } from '../node/tree/last-write.ts'
 import { ArchiveError, damaged, isDamage, unlessDamage } from './errors.ts'
-import type { End, History, Reader, State } from './history.ts'
+import type { End, History, HistoryReader, PastState } from './history.ts'
 import { digestOf, isHole, type Seam, SeamFinder } from './log-seams.ts'
 import { loadSnapshot, newDatabase, Replay, txnAt } from './replay.ts'
 import { Scope, WHOLE_TREE } from './scope.ts'
@@ -52,7 +52,7 @@ export class DirectoryHistory implements History {
     this.#of = directories
   }
 
-  async read(reader: Reader): Promise<void> {
+  async read(reader: HistoryReader): Promise<void> {
     const snapshots = (await this.#snapshots()).map(file => file.zxid)
     let last: Zxid | undefined
     await this.#scan(NO_ZXID, txn => {
@@ -77,7 +77,7 @@ export class DirectoryHistory implements History {
     throw this.#noLog()
   }
 
-  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
+  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<PastState> {
     await this.#logStarts()
     if (target.kind === 'newest') return await this.#newest(scope)
     if (target.kind === 'time') return await this.#atTime(target, scope)
@@ -87,7 +87,7 @@ export class DirectoryHistory implements History {
   /**
    * Returns the newest state. Fails if other files show that the log lacks its last transactions.
    */
-  async #newest(scope: Scope): Promise<State> {
+  async #newest(scope: Scope): Promise<PastState> {
     const { disk, snapshots, logs } = this.#of
     // A running member writes its log first, so the log is read last.
     const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
@@ -138,7 +138,7 @@ export class DirectoryHistory implements History {
   }
 
   /** Returns the state at a time. Snapshots carry no time, so it is looked up in the log. */
-  async #atTime(target: Target, scope: Scope): Promise<State> {
+  async #atTime(target: Target, scope: Scope): Promise<PastState> {
     const { logs, warn } = this.#of
     let last: Pick<Txn, 'zxid' | 'timeMs'> | undefined
     let next: Pick<Txn, 'zxid' | 'timeMs'> | undefined
@@ -171,7 +171,7 @@ export class DirectoryHistory implements History {
   /**
    * Restores the target, using no snapshot after `upTo`. `named` is the target as the user gave it.
    */
-  async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<State> {
+  async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<PastState> {
     const files = await this.#snapshots()
     const zxids = files.map(file => file.zxid)
     let firstDamage: ArchiveError | undefined
@@ -202,7 +202,7 @@ export class DirectoryHistory implements History {
     target: Target,
     scope: Scope,
     snapshots: readonly Zxid[],
-  ): Promise<State | undefined> {
+  ): Promise<PastState | undefined> {
     const { database, exactAt, digest } = await this.#load(file, scope)
     if (isBeyond(target, exactAt, 0)) return undefined
     const replay = new Replay(database, target, scope)
@@ -271,7 +271,7 @@ export class DirectoryHistory implements History {
       return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
     }
     // Snapshots from a leader, and those of older versions, do not say where they end.
-    const [seen] = newestStat(database.tree)
+    const [seen] = newestStatChange(database.tree)
     const exactAt = seen > stated ? seen : stated
     const digest = exactAt === NO_ZXID ? newDatabase().tree.digest : undefined
     return { database, exactAt, digest }

@@ -12,7 +12,7 @@ import {
 import { DIGEST_VERSION, type SingleTxn, writeTxn } from '../lib/wire/records/txn.ts'
 import { checksumOf, headerOf } from '../lib/wire/records/txn-identity.ts'
 import { Writer } from '../lib/wire/writer.ts'
-import { Follower, type Tip } from './follower.ts'
+import { ArchiveFollower, type Tip } from './follower.ts'
 import { newDatabase } from './replay.ts'
 
 const z = (counter: number): Zxid => makeZxid(1, counter)
@@ -34,7 +34,7 @@ const TIP: Tip = { zxid: z(5), last: { entry: entry(5), after: z(4) }, ensemble:
 /** A link on which the leader has sent LEADERINFO. */
 function link(tip: Tip | undefined, features: number) {
   const seen: unknown[] = []
-  const follower = new Follower(tip, {
+  const follower = new ArchiveFollower(tip, {
     send: ({ type, zxid }) => type === PacketType.ackEpoch && seen.push('asks after', zxid),
     transaction: zxid => seen.push(zxid),
     upToDate: tree => seen.push(tree?.database.lastZxid ?? 'up to date'),
@@ -132,7 +132,7 @@ test('a proposal is archived only with its commit', () => {
 
 test('a reconfiguration is archived without the id of the next leader, and pings get an answer', () => {
   const [sent, entries]: [number[], Uint8Array[]] = [[], []]
-  const follower = new Follower(TIP, {
+  const follower = new ArchiveFollower(TIP, {
     send: ({ type }) => sent.push(type),
     transaction: (_zxid, bytes) => entries.push(bytes),
     upToDate: () => {},

@@ -83,7 +83,7 @@ const LEADER = 'the leader'
  * The learner's side of the protocol. Its methods throw HistoryBreak or another error, and the link
  * must then be closed.
  */
-export class Follower {
+export class ArchiveFollower {
   /** The leader's epoch, or -1 until the leader has answered. */
   epoch = -1
   ensemble: string | undefined = undefined

@@ -6,7 +6,7 @@ import type { Scope } from './scope.ts'
 import type { Target } from './target.ts'
 
 /** The ensemble at one moment. */
-export interface State {
+export interface PastState {
   readonly database: Database
   /**
    * The time of the last transaction, or of the full copy if none followed it. It is 0 if unknown.
@@ -32,7 +32,7 @@ export interface End {
   readonly untilMs: number
 }
 
-export interface Reader {
+export interface HistoryReader {
   /** Starts a run of transactions without a gap. Nothing is known about the time before it. */
   begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */
@@ -44,10 +44,10 @@ export interface Reader {
  */
 export interface History {
   /** Without a scope, the state has the whole tree. */
-  stateAt(target: Target, scope?: Scope): Promise<State>
+  stateAt(target: Target, scope?: Scope): Promise<PastState>
   end(): Promise<End>
   /**
    * Passes the transactions to the reader, oldest first. Those before `sinceMs` may be left out.
    */
-  read(reader: Reader, sinceMs?: number): Promise<void>
+  read(reader: HistoryReader, sinceMs?: number): Promise<void>
 }

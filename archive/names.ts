@@ -63,7 +63,7 @@ export function timelineName(wallMs: number, random: number): string {
   return `${time}-${random.toString(16).padStart(8, '0')}`
 }
 
-export function dataOf(copy: Copy): CopyData {
+export function snapshotOfCopy(copy: Copy): CopyData {
   return { ...copy, kind: 'data' }
 }
 

@@ -3,15 +3,15 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { hex } from '../lib/wire/ids.ts'
 import { catalogOf } from './catalog.ts'
-import { newestOf, windowOf } from './choice.ts'
+import { newestTimeline, windowOf } from './choice.ts'
 import { headsOf } from './descent.ts'
 import { keyOf, type Named, timelineName } from './names.ts'
 import {
   adopted,
   type Claimant,
+  type EnsembleIdentity,
   entryOf,
   forkOf,
-  type Identity,
   mustLeave,
   ownTimeline,
   placeAfter,
@@ -72,7 +72,11 @@ const mark = (timeMs: number, n = 5): Named => ({ kind: 'mark', timeline: A, zxi
 const END_OF_A = { timeline: A, zxid: hex(z(5)), time: timeText(minute(5)) }
 const AFTER_A = { follows: { [A]: hex(z(5)) }, parent: END_OF_A }
 const UNRECORDED = { generation: undefined }
-const identity = (i: number): Identity => ({ ensemble: `0x${i}`, members: `zk${i}:1`, epoch: 1 })
+const identity = (i: number): EnsembleIdentity => ({
+  ensemble: `0x${i}`,
+  members: `zk${i}:1`,
+  epoch: 1,
+})
 
 test('a successor ends a line unless that line went on or has another owner', () => {
   const cases: [string, Given, Given, string[]][] = [
@@ -187,12 +191,12 @@ test('a fork is contested if any other line has an owner record', () => {
 test('a restore asks which timeline is meant instead of guessing', () => {
   const taken = archive({ owner: 'a' }, { owner: 'b', replaces: [A] })
   deepEqual(
-    [{}, { owner: 'b' }, { timeline: A }].map(each => newestOf(taken, each).name),
+    [{}, { owner: 'b' }, { timeline: A }].map(each => newestTimeline(taken, each).name),
     [B, B, A],
   )
-  throws(() => newestOf(taken, { owner: 'a' }), /taken over from a/)
-  throws(() => newestOf(taken, { timeline: C }), /has no timeline/)
-  throws(() => newestOf(archive(), {}), /holds no backup/)
+  throws(() => newestTimeline(taken, { owner: 'a' }), /taken over from a/)
+  throws(() => newestTimeline(taken, { timeline: C }), /has no timeline/)
+  throws(() => newestTimeline(archive(), {}), /holds no backup/)
   const target = { kind: 'zxid', zxid: z(5) } as const
   throws(() => windowOf(taken, target), /several timelines hold/)
   equal(windowOf(taken, { ...target, history: A }).timeline, A)

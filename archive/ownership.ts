@@ -2,7 +2,7 @@
 import { epochOf, epochTimeMs, hex, type Zxid } from '../lib/wire/ids.ts'
 import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
 import { ownerText, timelineText } from './choice.ts'
-import { hasOwnerRecord, headsOf, lineOf, replacementOf } from './descent.ts'
+import { hasOwnerRecord, headsOf, replacementOf, timelinesInLine } from './descent.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
@@ -18,7 +18,7 @@ export interface Claimant {
 }
 
 /** What a leader says about its ensemble. */
-export interface Identity {
+export interface EnsembleIdentity {
   /** The ensemble's quorum addresses, in the format of a header. */
   readonly members: string
   /** The ensemble's id. Apache's ensembles have none. */
@@ -27,7 +27,7 @@ export interface Identity {
 }
 
 /** How a new timeline would enter the archive. */
-export type Entry =
+export type TimelineEntry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
   /** The ensemble may succeed `parent`, if its tree proves that it descends from that line. */
@@ -44,7 +44,7 @@ const ELECTIONS_MAX = 100
  */
 const OVERLAP_TOLERATED_MS = 5000
 
-export function hasIdentity({ header }: Timeline, { ensemble }: Identity): boolean {
+export function hasIdentity({ header }: Timeline, { ensemble }: EnsembleIdentity): boolean {
   return ensemble !== undefined && header?.ensemble === ensemble
 }
 
@@ -52,7 +52,7 @@ export function hasIdentity({ header }: Timeline, { ensemble }: Identity): boole
  * Whether the ensemble seems to have written the timeline. Without ensemble ids this is only a
  * guess, which the transactions or the tree must confirm.
  */
-export function seemsWrittenBy(timeline: Timeline, identity: Identity): boolean {
+export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): boolean {
   if (identity.ensemble !== undefined && timeline.header?.ensemble !== undefined) {
     return hasIdentity(timeline, identity)
   }
@@ -83,7 +83,7 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
 export function ownTimeline(
   catalog: Catalog,
   claimant: Claimant,
-  known: Identity | Identity['members'],
+  known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
   // An ensemble that fits only an earlier timeline of a history has left that history.
@@ -95,7 +95,11 @@ export function ownTimeline(
   return own.findLast(each => !isElsewhere(each, known.members)) ?? own.at(-1)
 }
 
-export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity): Entry {
+export function entryOf(
+  catalog: Catalog,
+  claimant: Claimant,
+  identity: EnsembleIdentity,
+): TimelineEntry {
   const heads = headsOf(catalog.timelines)
   const named = headToReplace(catalog, claimant)
   const head = heads.at(-1)
@@ -114,7 +118,7 @@ export function entryOf(catalog: Catalog, claimant: Claimant, identity: Identity
  * Whether the ensemble of `parent` kept serving after this one was restored. If so, this ensemble
  * is a copy rather than a successor, even while the original's archiver is down.
  */
-export function hasOutlived(parent: Timeline, identity: Identity, nowMs: number): boolean {
+export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
   const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
   // In a folder, the upload time comes from the archiver's clock, which may have been ahead.
@@ -154,13 +158,17 @@ function endsOf(ends: Iterable<readonly [string, Zxid]>): Record<string, string>
 }
 
 /** The part of a header that relates its timeline to the others. */
-export type Placement = Omit<HeaderFields, 'began'>
+export type TimelinePlacement = Omit<HeaderFields, 'began'>
 
 /**
  * Returns the placement of a timeline that follows `parent`. `isGap` says that it continues the
  * same history.
  */
-export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: boolean): Placement {
+export function placeAfter(
+  { timelines }: Catalog,
+  parent: Timeline,
+  isGap: boolean,
+): TimelinePlacement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
   // If the parent's objects were deleted, only its record has a time, and all after it is lost.
@@ -170,7 +178,7 @@ export function placeAfter({ timelines }: Catalog, parent: Timeline, isGap: bool
     parent: { timeline: parent.name, zxid: hex(window?.last ?? parent.end), time },
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
-    follows: endsOf(lineOf(timelines, parent).map(({ name, end }) => [name, end])),
+    follows: endsOf(timelinesInLine(timelines, parent).map(({ name, end }) => [name, end])),
     // List the replaced timelines again, because the record of the take-over expires before they
     // do.
     replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
@@ -185,7 +193,7 @@ export function placeInstead(
   catalog: Catalog,
   head: Timeline,
   own: Timeline | undefined,
-): Placement {
+): TimelinePlacement {
   const { timelines } = catalog
   const placement = placeAfter(catalog, own ?? head, false)
   const replaces = timelines.map(({ name }) => name)

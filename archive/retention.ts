@@ -4,8 +4,8 @@
  */
 import { invariant } from '../lib/base/invariant.ts'
 import { type Catalog, catalogWithout, type Timeline, type Window } from './catalog.ts'
-import { headsOf, lineOf, succeeds } from './descent.ts'
-import { type Copy, dataOf, keyOf, type Named } from './names.ts'
+import { headsOf, succeeds, timelinesInLine } from './descent.ts'
+import { type Copy, keyOf, type Named, snapshotOfCopy } from './names.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
@@ -135,8 +135,8 @@ function writtenMs({ listed }: Catalog, named: Named): number {
 /** Returns the line of `own`, without the predecessors that it shares with another line. */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)
-  const shared = new Set(others.flatMap(head => lineOf(timelines, head)))
-  return lineOf(timelines, own).filter(each => each === own || !shared.has(each))
+  const shared = new Set(others.flatMap(head => timelinesInLine(timelines, head)))
+  return timelinesInLine(timelines, own).filter(each => each === own || !shared.has(each))
 }
 
 /**
@@ -174,7 +174,7 @@ function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): 
 function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: Expiry): void {
   const gone = new Set(expiry.rounds.flat())
   const { timelines: remaining } = catalogWithout(catalog, gone)
-  const line = lineOf(catalog.timelines, own)
+  const line = timelinesInLine(catalog.timelines, own)
   for (const timeline of catalog.timelines) {
     const facts = (): object => ({ timeline: timeline.name })
     const rest = remaining.find(({ name }) => name === timeline.name)
@@ -188,6 +188,6 @@ function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: E
     invariant(isKept, 'retention keeps every moment of the window', facts)
   }
   const isKept = ({ copy }: Base): boolean =>
-    !gone.has(keyOf(copy)) && !gone.has(keyOf(dataOf(copy)))
+    !gone.has(keyOf(copy)) && !gone.has(keyOf(snapshotOfCopy(copy)))
   invariant(expiry.bases.some(isKept), 'retention keeps a chain that it has verified')
 }

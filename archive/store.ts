@@ -38,6 +38,6 @@ export interface Store {
 }
 
 /** The full name of an object, for messages. */
-export function placeOf({ location }: Store, key: string): string {
+export function fullObjectName({ location }: Store, key: string): string {
   return `${location}/${key}`
 }

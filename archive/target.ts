@@ -17,7 +17,7 @@ export type Target =
       readonly kind: 'zxid' | 'before'
       readonly zxid: Zxid
       /**
-       * The history in which a `Reader` saw the zxid. The same zxid can occur again after a disk
+       * The history in which a reader saw the zxid. The same zxid can occur again after a disk
        * was reverted.
        */
       readonly history?: string | undefined

@@ -3,7 +3,7 @@
 import { shownName } from '../lib/base/shown.ts'
 import { type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
-import { behindOf } from './status.ts'
+import { transactionsBehind } from './status.ts'
 import { tableOf } from './table.ts'
 
 /** The part of the object's status that is printed (docs/reference/custom-resources.md). */
@@ -90,7 +90,7 @@ export function clusterStatus(
         isVoter: voter,
         isReady: ready,
         zxid: ownZxid === undefined ? (zxid ?? null) : `0x${ownZxid.toString(16)}`,
-        behind: behindOf(ownZxid, leaderZxid) ?? lag ?? null,
+        behind: transactionsBehind(ownZxid, leaderZxid) ?? lag ?? null,
         connections: typeof connections === 'number' ? connections : null,
         refusal: refusal ?? null,
         isAsked: own !== undefined,

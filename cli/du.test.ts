@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
-import { type DuOptions, measure, type Usage, usageText } from './du.ts'
+import { type DuOptions, measure, type SubtreeUsage, usageText } from './du.ts'
 import { Footprints } from './footprint.ts'
 import { treeSurvey } from './survey.ts'
 
@@ -18,7 +18,7 @@ const TREE = new Map<string, number>([
   ['/blobs/b', 30_000],
 ])
 
-function usageOf(options: Partial<DuOptions>): Promise<Usage> {
+function usageOf(options: Partial<DuOptions>): Promise<SubtreeUsage> {
   const paths = [...TREE.keys()].slice(1)
   const list = (path: string) => {
     const children = paths

@@ -5,10 +5,10 @@ import { shownBytes, shownCount } from '../lib/base/amounts.ts'
 import { Largest } from '../lib/base/largest.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { Footprints } from './footprint.ts'
-import { type Survey, utf8Length } from './survey.ts'
+import { type SubtreeSurvey, utf8Length } from './survey.ts'
 import { tableOf } from './table.ts'
 
-export interface Size {
+export interface SubtreeSize {
   readonly znodes: number
   /** The size of paths and values, counted like the metric `approximate_data_size`. */
   readonly bytes: number
@@ -16,19 +16,19 @@ export interface Size {
   readonly memory: number
 }
 
-interface Row extends Size {
+interface Row extends SubtreeSize {
   readonly path: string
 }
 
 export interface DuOptions {
   /** The number of rows in each list. */
   readonly rows: number
-  readonly by: keyof Size
+  readonly by: keyof SubtreeSize
   /** If set, all subtrees down to this level are listed, and none below it. */
   readonly depth: number | undefined
 }
 
-export interface Usage extends Row {
+export interface SubtreeUsage extends Row {
   readonly subtrees: readonly Row[]
   readonly values: readonly { readonly path: string; readonly bytes: number }[]
   readonly childLists: readonly {
@@ -62,13 +62,13 @@ interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
 }
 
 export async function measure(
-  survey: Survey,
+  survey: SubtreeSurvey,
   top: string,
   { rows, by, depth }: DuOptions,
-): Promise<Usage> {
+): Promise<SubtreeUsage> {
   const subtrees = new Largest<Row>(rows, each => each[by])
-  const values = new Largest<Usage['values'][number]>(rows, ({ bytes }) => bytes)
-  const lists = new Largest<Usage['childLists'][number]>(rows, each =>
+  const values = new Largest<SubtreeUsage['values'][number]>(rows, ({ bytes }) => bytes)
+  const lists = new Largest<SubtreeUsage['childLists'][number]>(rows, each =>
     by === 'znodes' ? each.children : each.bytes,
   )
   const footprints = new Footprints()
@@ -117,7 +117,7 @@ export async function measure(
 function candidateFor(
   row: Row,
   { largest, children }: Sum,
-  by: keyof Size,
+  by: keyof SubtreeSize,
   subtrees: Largest<Row>,
 ): Candidate {
   const size = row[by]
@@ -128,9 +128,9 @@ function candidateFor(
   return { row, size, isChain }
 }
 
-export function usageText(usage: Usage, by: keyof Size): string {
+export function usageText(usage: SubtreeUsage, by: keyof SubtreeSize): string {
   const { path, znodes, bytes, memory, subtrees, values, childLists } = usage
-  const part = (size: Size): string => `${Math.round((100 * size[by]) / usage[by])} %`
+  const part = (size: SubtreeSize): string => `${Math.round((100 * size[by]) / usage[by])} %`
   const tables = [
     [
       ['MEMORY', 'BYTES', 'ZNODES', 'PART', 'SUBTREE'],

@@ -4,7 +4,7 @@ import { op } from '../client/multi.ts'
 import { hasCode, unless } from '../client/persist.ts'
 import { atTop } from '../client/subtree/export-file.ts'
 import { quotasWithin } from '../client/subtree/read.ts'
-import { failureOf } from '../client/subtree/requests.ts'
+import { probeWrite } from '../client/subtree/requests.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { LIMITS_NAME, parentOf, QUOTA_PATH, STATS_NAME, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import { printQuota } from '../lib/wire/quota-text.ts'
@@ -45,7 +45,7 @@ export async function isQuotaEnforced(zk: ZkClient): Promise<boolean | undefined
     await unless('nodeExists', root.create(QUOTA_PATH + SYSTEM_PATH))
     const text = printQuota({ count: -1, bytes: -1, countHardLimit: 0, byteHardLimit: -1 })
     await root.multi([op.create(QUOTA_PATH + path), ...leaves.map(leaf => op.create(leaf, text))])
-    failure = await failureOf(root, op.create(path))
+    failure = await probeWrite(root, op.create(path))
   } catch (error) {
     if (!hasCode(error, 'noAuth', 'notReadOnly')) throw error
   } finally {

@@ -2,8 +2,8 @@
 import {
   type MemberClients,
   OUTCOME_TEXTS,
-  type Progress,
   planRound,
+  type RebalanceProgress,
   type Shed,
   spreadOf,
 } from '../lib/base/rebalance.ts'
@@ -39,7 +39,7 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
   }
   // Count again, because the user may have taken a long time to answer.
   let after = firstRound.length > 0 ? await ports.count() : before
-  let progress: Progress | undefined
+  let progress: RebalanceProgress | undefined
   let closed = 0
   for (;;) {
     const decision = planRound(after, progress)

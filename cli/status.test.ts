@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { allVotersServe, judge, type MemberAnswer, statusText, UNLOCATED } from './status.ts'
+import { allVotersServe, judge, type MemberReplies, statusText, UNLOCATED } from './status.ts'
 
 function srvr(mode: string, zxid: string): string {
   return `Zookeeper version: 3.9.6\nConnections: 2\nZxid: ${zxid}\nMode: ${mode}\nNode count: 5\n`
 }
 
-function member(id: number, srvr: string, more: Partial<MemberAnswer> = {}): MemberAnswer {
+function member(id: number, srvr: string, more: Partial<MemberReplies> = {}): MemberReplies {
   return { id, server: `zk${id}:2181`, isVoter: true, srvr, ...more }
 }
 
@@ -122,7 +122,7 @@ test('a rolling restart continues only when all voters are known to serve one en
 
 test('only voters that take part count for the quorum', () => {
   const two = [member(1, srvr('follower', '0x1')), member(2, srvr('leader', '0x3'))]
-  const cases: [MemberAnswer[], hasQuorum: boolean, margin: number | undefined][] = [
+  const cases: [MemberReplies[], hasQuorum: boolean, margin: number | undefined][] = [
     [[member(3, OUT), member(4, OUT)], false, -1],
     [[member(3, srvr('read-only', '0x1'))], true, 0],
     [[member(3, srvr('observer', '0x1'))], true, 0],

@@ -21,7 +21,7 @@ export interface ReportedProblem extends ReportSource {
   readonly reason: string
 }
 
-export interface Shortage extends ReportedProblem {
+export interface MemoryShortage extends ReportedProblem {
   /** The client address, if the shortage was reported there rather than by the AdminServer. */
   readonly server?: string
 }
@@ -44,7 +44,7 @@ export interface DiskStatus extends ReportSource {
 }
 
 /** A member and its answers. */
-export interface MemberAnswer {
+export interface MemberReplies {
   /** The member's id, or undefined if only its address is known. */
   readonly id: number | undefined
   /** The client address, `host:port`. */
@@ -57,7 +57,7 @@ export interface MemberAnswer {
   readonly refusal?: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
-  readonly memory?: Shortage | undefined
+  readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /** Set if the member has detected a second ensemble. */
   readonly split?: ReportedProblem | undefined
@@ -85,7 +85,7 @@ export interface MemberStatus {
   readonly refusal: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** What the member refuses for lack of memory. */
-  readonly memory?: Shortage | undefined
+  readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /**
    * Set for an observer without a server line, whose `server` is only an IP address. `admin` is
@@ -115,7 +115,7 @@ const UNLOCATED_GAP =
 const WORKING: ReadonlySet<string> = new Set(['leader', 'follower', 'observer', 'standalone'])
 const COUNTER_BITS = 32n
 
-export function roleOf({ srvr, failure }: Pick<MemberAnswer, 'srvr' | 'failure'>): string {
+export function roleOf({ srvr, failure }: Pick<MemberReplies, 'srvr' | 'failure'>): string {
   const mode = srvrMode(srvr)
   if (mode !== undefined) return mode
   if (saysNotAllowed(srvr)) return 'serving (srvr is not in its whitelist)'
@@ -124,7 +124,7 @@ export function roleOf({ srvr, failure }: Pick<MemberAnswer, 'srvr' | 'failure'>
   return failure === undefined ? 'gives no answer' : `not reachable: ${failure}`
 }
 
-export function zxidOf({ srvr }: Pick<MemberAnswer, 'srvr'>): bigint | undefined {
+export function zxidOf({ srvr }: Pick<MemberReplies, 'srvr'>): bigint | undefined {
   return zxidFrom(srvrField(srvr, 'Zxid'))
 }
 
@@ -140,7 +140,10 @@ function versionOf(srvr: string): string | undefined {
  * Returns how many transactions a member is behind the leader. A member in an earlier epoch lacks
  * at least all those of the current epoch.
  */
-export function behindOf(own: bigint | undefined, leader: bigint | undefined): number | undefined {
+export function transactionsBehind(
+  own: bigint | undefined,
+  leader: bigint | undefined,
+): number | undefined {
   if (own === undefined || leader === undefined) return undefined
   const isSameEpoch = own >> COUNTER_BITS === leader >> COUNTER_BITS
   const counter = leader & 0xffff_ffffn
@@ -167,7 +170,7 @@ export interface StatusContext {
 }
 
 export function judge(
-  answers: readonly MemberAnswer[],
+  answers: readonly MemberReplies[],
   { hasGroups = false, gap: givenGap, isRefusing = false, voterIds }: StatusContext = {},
 ): EnsembleStatus {
   const leader = answers.find(answer => ['leader', 'standalone'].includes(roleOf(answer)))
@@ -189,7 +192,7 @@ export function judge(
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),
       zxid: zxid === undefined ? undefined : `0x${zxid.toString(16)}`,
-      behind: behindOf(zxid, leaderZxid),
+      behind: transactionsBehind(zxid, leaderZxid),
       connections: connections === undefined ? undefined : Number(connections),
       version: versionOf(srvr),
       refusal,
@@ -226,11 +229,11 @@ export function allVotersServe(status: EnsembleStatus): boolean {
  * Describes a split between the members, if there is one. While the network is still cut, only
  * their roles reveal it.
  */
-function splitOf(answers: readonly MemberAnswer[]): string | undefined {
+function splitOf(answers: readonly MemberReplies[]): string | undefined {
   const report = answers.find(({ split }) => split !== undefined)?.split
   if (report !== undefined) return `${memberText(report)} says: ${report.reason}.`
   const alone = answers.find(answer => roleOf(answer) === 'standalone')
-  const isBeside = (other: MemberAnswer): boolean =>
+  const isBeside = (other: MemberReplies): boolean =>
     roleOf(other) === 'standalone'
       ? other.id !== undefined && other.server !== alone?.server
       : WORKING.has(roleOf(other))
@@ -309,7 +312,7 @@ function memberText({ admin, id }: ReportSource): string {
   return id === undefined ? `The member of the AdminServer ${admin}` : `Member ${id}`
 }
 
-export function shortageText({ server, reason, ...source }: Shortage): string {
+export function shortageText({ server, reason, ...source }: MemoryShortage): string {
   const member = server === undefined ? memberText(source) : `The member at ${server}`
   return `${member} is short of memory: ${shownName(reason)}`
 }

@@ -1,5 +1,5 @@
 /** Reads the sizes of each znode of a subtree, for `zk du` and `zk doctor`. */
-import { ChildList } from '../client/child-list.ts'
+import { ChildNameReader } from '../client/child-list.ts'
 import { type Job, unlessSkipped } from '../client/subtree/job.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
@@ -12,15 +12,15 @@ export interface SeenZnode {
   readonly listBytes: number
 }
 
-export interface Listing extends SeenZnode {
+export interface SurveyedZnode extends SeenZnode {
   readonly acl: readonly AclEntry[]
-  readonly children: ChildList | readonly string[] | undefined
+  readonly children: ChildNameReader | readonly string[] | undefined
 }
 
 /** A subtree to measure, in an ensemble or in a snapshot. */
-export interface Survey {
+export interface SubtreeSurvey {
   /** Reads one znode. Returns undefined if it is gone or can't be read. */
-  readonly read: (path: string) => Promise<Listing | undefined>
+  readonly read: (path: string) => Promise<SurveyedZnode | undefined>
   readonly progress: (count: number) => void
 }
 
@@ -35,10 +35,10 @@ export function utf8Length(text: string): number {
  * Measures a subtree on a server, with one request per leaf and more for a parent. Rejects with
  * ZkError if `top` can't be read.
  */
-export function serverSurvey(job: Job, top: string): Survey {
-  const read = async (path: string): Promise<Listing> => {
+export function serverSurvey(job: Job, top: string): SubtreeSurvey {
+  const read = async (path: string): Promise<SurveyedZnode> => {
     const { acl, stat } = await job.zk.getAcl(path)
-    const children = stat.numChildren === 0 ? undefined : await ChildList.open(job.zk, path)
+    const children = stat.numChildren === 0 ? undefined : await ChildNameReader.open(job.zk, path)
     return { path, stat, acl, children, listBytes: LIST_HEAD_BYTES + (children?.listBytes ?? 0) }
   }
   return {
@@ -49,9 +49,11 @@ export function serverSurvey(job: Job, top: string): Survey {
 
 /** Measures a subtree of a tree in memory. */
 export function treeSurvey(
-  list: (path: string) => Pick<Listing, 'stat' | 'acl'> & { readonly children: readonly string[] },
-): Survey {
-  const read = async (path: string): Promise<Listing> => {
+  list: (
+    path: string,
+  ) => Pick<SurveyedZnode, 'stat' | 'acl'> & { readonly children: readonly string[] },
+): SubtreeSurvey {
+  const read = async (path: string): Promise<SurveyedZnode> => {
     const found = list(path)
     const namesBytes = found.children.reduce((sum, name) => sum + 4 + utf8Length(name), 0)
     return { ...found, path, listBytes: LIST_HEAD_BYTES + namesBytes }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
-import { loadsOf, type Sample, topText } from './top.ts'
+import { loadsOf, type MemberSample, topText } from './top.ts'
 import { rankingLines } from './top-ranking.ts'
 
 function srvr(mode: string, zxid: string, received: number): string {
@@ -13,7 +13,7 @@ function wordsOf(monitor: AdminAnswers['monitor']): AdminAnswers {
   return { monitor, zabState: { last_zxid: '0x100000020' } }
 }
 
-function sample(id: number, atMs: number, parts: Partial<Sample>): Sample {
+function sample(id: number, atMs: number, parts: Partial<MemberSample>): MemberSample {
   const base = { srvr: '', failure: undefined, words: undefined }
   return { atMs, id, server: `zk${id}:2181`, ...base, ...parts }
 }

@@ -3,10 +3,10 @@
 import { shownName } from '../lib/base/shown.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
-import { countsOf, memberOf, silentMember } from '../lib/wire/live-member.ts'
+import { countsOf, liveMemberOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
 import { reportedRole, zxidFrom } from './admin-answers.ts'
-import { behindOf, roleOf } from './status.ts'
+import { roleOf, transactionsBehind } from './status.ts'
 import { tableOf } from './table.ts'
 
 /** The load of one member. Unknown values are null. */
@@ -35,7 +35,7 @@ export interface MemberLoad {
 }
 
 /** The answers of a member at one time. */
-export interface Sample {
+export interface MemberSample {
   readonly atMs: number
   readonly id: number | undefined
   readonly server: string
@@ -80,10 +80,10 @@ export function isMeasured({ role, readsPerSecond }: Member): boolean {
 
 /** Computes the load of each member. `before` holds the previous samples. */
 export function loadsOf(
-  samples: readonly Sample[],
-  before: readonly Sample[],
+  samples: readonly MemberSample[],
+  before: readonly MemberSample[],
 ): readonly MemberLoad[] {
-  const pastOf = (now: Sample): Sample | undefined =>
+  const pastOf = (now: MemberSample): MemberSample | undefined =>
     before.find(each => each.id === now.id && each.server === now.server)
   return withLag(samples.map(now => loadOfSample(now, pastOf(now))))
 }
@@ -111,7 +111,7 @@ function loadOf(member: Member, role: string): MemberLoad {
  * Computes one member's load. The figures of `srvr` are available even for members without a
  * quorum.
  */
-function loadOfSample(now: Sample, past: Sample | undefined): MemberLoad {
+function loadOfSample(now: MemberSample, past: MemberSample | undefined): MemberLoad {
   const { id = 0, server, srvr, words, atMs } = now
   const known = { id, isVoter: true, address: server, admin: null }
   if (now.isUnlisted === true && words === undefined) {
@@ -122,7 +122,7 @@ function loadOfSample(now: Sample, past: Sample | undefined): MemberLoad {
     words === undefined
       ? loadOf(silentMember(known, 'unknown', null), roleOf(now))
       : loadOf(
-          memberOf(known, words, before, countsOf(words.monitor, atMs)),
+          liveMemberOf(known, words, before, countsOf(words.monitor, atMs)),
           srvr === '' ? reportedRole(words) : roleOf(now),
         )
   return {
@@ -145,7 +145,7 @@ function numberIn(srvr: string, name: string, part: number = 0): number | null {
  * The rate of messages. It is null for the first sample, and after a restart or `srst` has reset
  * the counter.
  */
-function messageRate(now: Sample, past: Sample | undefined): number | null {
+function messageRate(now: MemberSample, past: MemberSample | undefined): number | null {
   const [last, first] = [now, past].map(each => numberIn(each?.srvr ?? '', 'Received'))
   if (past === undefined || last == null || first == null || last < first) return null
   return toTenth(((last - first) * 1000) / Math.max(1, now.atMs - past.atMs))
@@ -160,7 +160,7 @@ function withLag(loads: readonly MemberLoad[]): readonly MemberLoad[] {
   const leaderZxid = zxidFrom(leader?.zxid)
   return loads.map(load => ({
     ...load,
-    behind: behindOf(zxidFrom(load.zxid), leaderZxid) ?? null,
+    behind: transactionsBehind(zxidFrom(load.zxid), leaderZxid) ?? null,
   }))
 }
 
@@ -197,7 +197,10 @@ const NOTE = '* all messages, pings too: the AdminServer cannot be reached, see 
 /** Formats the table to fit into `columns` and `rows`. */
 export function topText(
   loads: readonly MemberLoad[],
-  { columns = Number.POSITIVE_INFINITY, rows = Number.POSITIVE_INFINITY }: Partial<Size> = {},
+  {
+    columns = Number.POSITIVE_INFINITY,
+    rows = Number.POSITIVE_INFINITY,
+  }: Partial<TerminalSize> = {},
 ): string {
   const sessions = loads.map(load => load.sessions).find(count => count !== null)
   const rate = loads.reduce((sum, load) => {
@@ -225,7 +228,7 @@ export function topText(
     .join('\n')
 }
 
-export interface Size {
+export interface TerminalSize {
   readonly columns: number
   readonly rows: number
 }

@@ -24,7 +24,7 @@ export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Z
  * written it, but not yet its final ACL. `ephemeral` means that an ephemeral znode occupies its
  * path or that of a parent.
  */
-export type State =
+export type ZnodeCopyState =
   | 'missing'
   | 'same'
   | 'unfinished'
@@ -33,7 +33,7 @@ export type State =
   | 'otherBoth'
   | 'ephemeral'
 
-export interface Counter {
+export interface SequenceCounter {
   wanted: number
   /** The value that the counter will have once the missing children are created. */
   reached: number
@@ -44,12 +44,12 @@ export interface Counter {
   readonly isKnown: boolean
 }
 
-export interface Plan {
-  readonly states: ReadonlyMap<string, State>
+export interface TransferPlan {
+  readonly states: ReadonlyMap<string, ZnodeCopyState>
   /** Missing znodes above those of the copy, highest first. */
   readonly parents: readonly string[]
   /** The sequence counter of each znode that has or had children. */
-  readonly counters: ReadonlyMap<string, Counter>
+  readonly counters: ReadonlyMap<string, SequenceCounter>
 }
 
 /** Marks a temporary ACL. It permits nothing, and no password has this hash. */
@@ -58,11 +58,11 @@ export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished'
 /**
  * Compares the source with the ensemble. Rejects with CommandError if a znode can't be compared.
  */
-export async function planOf({ zk, note, progress }: Job, source: Source): Promise<Plan> {
+export async function planOf({ zk, note, progress }: Job, source: Source): Promise<TransferPlan> {
   const lost: string[] = []
-  const states = new Map<string, State>()
+  const states = new Map<string, ZnodeCopyState>()
   const parents = new Set<string>()
-  const counters = new Map<string, Counter>()
+  const counters = new Map<string, SequenceCounter>()
   /** The present counters of existing znodes, unless they are 0. */
   const present = new Map<string, number>()
   for await (const batch of source()) {
@@ -104,7 +104,10 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
 }
 
 /** The paths that have one of these states, parents first. */
-export function pathsWith({ states }: Plan, ...wanted: readonly State[]): string[] {
+export function pathsWith(
+  { states }: TransferPlan,
+  ...wanted: readonly ZnodeCopyState[]
+): string[] {
   const paths: string[] = []
   for (const [path, state] of states) if (wanted.includes(state)) paths.push(path)
   return paths
@@ -115,7 +118,7 @@ export function folderOf(path: string): string {
 }
 
 /** The state of a znode, and its sequence counter. */
-type Found = readonly [State, number]
+type Found = readonly [ZnodeCopyState, number]
 
 const MISSING: Found = ['missing', 0]
 

@@ -15,12 +15,12 @@ import { refuseNested } from './quotas.ts'
 import {
   folderOf,
   isThere,
-  type Plan,
   pathsWith,
   planOf,
   type Source,
-  type State,
+  type TransferPlan,
   UNFINISHED,
+  type ZnodeCopyState,
 } from './transfer-plan.ts'
 
 export interface Written {
@@ -52,7 +52,7 @@ export async function writeZnodes(
   options: WriteOptions,
 ): Promise<Written> {
   const plan = await planOf(job, source)
-  const having = (...states: readonly State[]): string[] => pathsWith(plan, ...states)
+  const having = (...states: readonly ZnodeCopyState[]): string[] => pathsWith(plan, ...states)
   const [ephemeral] = having('ephemeral')
   if (ephemeral !== undefined) {
     throw new CommandError(
@@ -82,7 +82,7 @@ export async function writeZnodes(
  */
 export async function writeBesideClients(
   job: Job,
-  plan: Plan,
+  plan: TransferPlan,
   source: Source,
   options: WriteOptions,
 ): Promise<ReadonlySet<string>> {
@@ -103,7 +103,7 @@ const ALL_PERMS = 31
 
 class Transfer {
   readonly #job: Job
-  readonly #plan: Plan
+  readonly #plan: TransferPlan
   readonly #options: WriteOptions
   readonly #total: number
   /**
@@ -119,7 +119,13 @@ class Transfer {
   readonly #quotas = new Map<string, QuotaLimits>()
   #ownEntry: Promise<AclEntry> | undefined = undefined
 
-  constructor(job: Job, plan: Plan, options: WriteOptions, total: number, taken?: Set<string>) {
+  constructor(
+    job: Job,
+    plan: TransferPlan,
+    options: WriteOptions,
+    total: number,
+    taken?: Set<string>,
+  ) {
     this.#job = job
     this.#plan = plan
     this.#options = options

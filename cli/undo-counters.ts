@@ -9,7 +9,7 @@ import { logBytesPerStep, sequenceOf } from '../client/subtree/sequence.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { CommandError } from './errors.ts'
 import { isNumbered } from './transfer.ts'
-import { folderOf, type Plan } from './transfer-plan.ts'
+import { folderOf, type TransferPlan } from './transfer-plan.ts'
 
 export interface CounterChange {
   readonly path: string
@@ -31,7 +31,7 @@ const NOTABLE_BYTES = 100_000
 
 /** The counters that are lower than they were, the most expensive one first. */
 export function counterChanges(
-  plan: Plan,
+  plan: TransferPlan,
   chroot: string,
   stepsMax: number,
 ): readonly CounterChange[] {

@@ -12,7 +12,14 @@ import { parentOf } from '../lib/wire/paths.ts'
 import type { Result, World } from './command.ts'
 import { CommandError } from './errors.ts'
 import { isNumbered, writeBesideClients } from './transfer.ts'
-import { folderOf, type Plan, pathsWith, planOf, type Source, type State } from './transfer-plan.ts'
+import {
+  folderOf,
+  pathsWith,
+  planOf,
+  type Source,
+  type TransferPlan,
+  type ZnodeCopyState,
+} from './transfer-plan.ts'
 import {
   breaksOrder,
   type CounterChange,
@@ -23,7 +30,7 @@ import {
 } from './undo-counters.ts'
 
 /** A subtree as it was. */
-export interface Past {
+export interface PastSubtree {
   readonly top: string
   /** Returns when a znode of `znodes` was created. */
   readonly creation: (path: string) => { readonly czxid: bigint; readonly ctime: number }
@@ -54,7 +61,7 @@ export interface UndoOptions {
 }
 
 /** The plan, which is also the result for --json. */
-interface Changes extends Pick<Past, 'ephemerals' | 'hints'> {
+interface Changes extends Pick<PastSubtree, 'ephemerals' | 'hints'> {
   created: readonly string[]
   taken: readonly string[]
   readonly changed: readonly string[]
@@ -71,7 +78,7 @@ const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
 
 export async function undo(
   world: Job & Pick<World, 'confirm'>,
-  past: Past,
+  past: PastSubtree,
   { overwrites, prunes, isDry, stepsMax, restartsCounters, show }: UndoOptions,
 ): Promise<Result> {
   const { top, ephemerals, hints } = past
@@ -155,7 +162,7 @@ function lines(max: number, verb: string, paths: readonly string[], reason: stri
   )
 }
 
-function planText({ top, moment, source }: Past, plan: Changes, max: number): string {
+function planText({ top, moment, source }: PastSubtree, plan: Changes, max: number): string {
   return [
     `${shownName(top)} as it was at ${moment}`,
     `from ${source}`,
@@ -175,7 +182,11 @@ function planText({ top, moment, source }: Past, plan: Changes, max: number): st
  * Adds the parent's counter to the plan if the top is sequential. A parent that was created again
  * would otherwise give out the same number.
  */
-async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<Plan> {
+async function withParentCounter(
+  { zk }: Job,
+  plan: TransferPlan,
+  past: PastSubtree,
+): Promise<TransferPlan> {
   const parent = folderOf(past.top)
   if (!isNumbered(past.top) || plan.states.has(parent)) return plan
   const stat = await unless('noAuth', zk.exists(parent))
@@ -191,7 +202,7 @@ async function withParentCounter({ zk }: Job, plan: Plan, past: Past): Promise<P
 async function reusedNames(
   { zk }: Job,
   paths: readonly string[],
-  past: Past,
+  past: PastSubtree,
 ): Promise<ReadonlySet<string>> {
   const numbered = paths.filter(isNumbered)
   const stats = await mapMany(numbered, path => zk.exists(path))
@@ -207,7 +218,7 @@ async function reusedNames(
  * Adds the descendants of these paths, because the children of an earlier znode must not appear
  * below a new one with the same name.
  */
-function withDescendants({ states }: Plan, tops: ReadonlySet<string>): ReadonlySet<string> {
+function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): ReadonlySet<string> {
   const paths = new Set(tops)
   for (const path of states.keys()) if (paths.has(parentOf(path))) paths.add(path)
   return paths
@@ -231,7 +242,7 @@ interface Newer {
 async function newerZnodes(
   job: Job,
   top: string,
-  past: ReadonlyMap<string, State>,
+  past: ReadonlyMap<string, ZnodeCopyState>,
 ): Promise<readonly Newer[]> {
   const live = pathsOf(await readSubtree(job, top))
   const paths = live.filter(path => !past.has(path) && isCopied(path, top))

@@ -26,7 +26,7 @@ const SHORT_BYTES: number = 16 << 10
 /** The size of the count at the start of a reply. */
 const COUNT_BYTES = 4
 
-export class ChildList {
+export class ChildNameReader {
   readonly #zk: Requester
   readonly #signal: Signal | undefined
   /** The names kept from the last read, each preceded by its length as in the reply. */
@@ -36,8 +36,8 @@ export class ChildList {
   #listBytes = 0
 
   /** Reads the list for the first time. Rejects with ZkError if that fails. */
-  static async open(zk: Requester, path: string, signal?: Signal): Promise<ChildList> {
-    const list = new ChildList(zk, signal)
+  static async open(zk: Requester, path: string, signal?: Signal): Promise<ChildNameReader> {
+    const list = new ChildNameReader(zk, signal)
     await list.#read(path, bytes => (bytes <= SHORT_BYTES ? BUCKETS : 0))
     return list
   }

@@ -17,7 +17,7 @@ import { intAt, Reader } from '../lib/wire/reader.ts'
 import { readAcls } from '../lib/wire/records/data.ts'
 import { connectResponse } from '../lib/wire/records/proto.ts'
 import { Writer } from '../lib/wire/writer.ts'
-import { ChildList } from './child-list.ts'
+import { ChildNameReader } from './child-list.ts'
 import { ZkClient } from './client.ts'
 import { Driver, type LinkEvents } from './driver.ts'
 import { op } from './multi.ts'
@@ -152,7 +152,7 @@ const READS: Methods = {
   updateJson: (zk, options) => zk.updateJson('/a', () => 1, options),
   removeWatches: (zk, options) => zk.removeWatches('/a', 'any', options),
   follow: (zk, options) => zk.follow('/a', options).next(),
-  list: (zk, { signal }) => ChildList.open(zk, '/a', signal),
+  list: (zk, { signal }) => ChildNameReader.open(zk, '/a', signal),
   getConfig: (zk, options) => zk.getConfig(options),
   whoAmI: (zk, options) => zk.whoAmI(options),
 }
@@ -372,7 +372,7 @@ test('a long list of children is read in parts, which have each name once', asyn
   const names = Array.from({ length: 300 }, (_, i) => String(i).padStart(300, '0'))
   const send = () =>
     answer(0, writer => names.reduce((to, name) => to.string(name), writer.int(names.length)))
-  const [list] = await Promise.all([ChildList.open(zk, '/a'), send()])
+  const [list] = await Promise.all([ChildNameReader.open(zk, '/a'), send()])
   deepEqual([list.listBytes, list.heldBytes], [300 * 304, 0])
   const found: string[] = []
   while (list.hasMore) {

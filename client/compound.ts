@@ -3,7 +3,7 @@ import { Perms } from '../lib/wire/opcodes.ts'
 import { nameOf, parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import type { Signal } from './ask.ts'
-import { ChildList, type Requester } from './child-list.ts'
+import { ChildNameReader, type Requester } from './child-list.ts'
 import { childOf } from './chroot.ts'
 import {
   hasCode,
@@ -208,7 +208,10 @@ async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<bo
     enter: async path => {
       if (path !== top && (zk.chroot + path === SYSTEM_PATH || (await isGone(path))))
         return undefined
-      return { state: null, children: await unless('noNode', ChildList.open(zk, path, signal)) }
+      return {
+        state: null,
+        children: await unless('noNode', ChildNameReader.open(zk, path, signal)),
+      }
     },
     leave: async path => {
       if (path !== top && !(await isGone(path))) isEmpty = false

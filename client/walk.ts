@@ -2,14 +2,14 @@
  * Walks a subtree depth first, with many requests in flight. It keeps only the names on the way to
  * the present znodes, so the tree may have any width and depth.
  */
-import { ChildList } from './child-list.ts'
+import { ChildNameReader } from './child-list.ts'
 import { childOf } from './chroot.ts'
 import { hasCode } from './persist.ts'
 
 export interface Entered<T> {
   /** What the walker keeps about the znode until it leaves it. */
   readonly state: T
-  readonly children?: ChildList | readonly string[] | undefined
+  readonly children?: ChildNameReader | readonly string[] | undefined
 }
 
 export interface Walker<T> {
@@ -48,7 +48,7 @@ class Place<T> {
   constructor({ path, name, parent }: Next<T>, { state, children }: Entered<T>) {
     this.parent = parent
     this.state = state
-    this.names = children instanceof ChildList ? children : children?.values()
+    this.names = children instanceof ChildNameReader ? children : children?.values()
     this.#text = parent === undefined || path.length <= KEPT_PATH_LENGTH ? path : name
   }
 
@@ -92,7 +92,7 @@ export async function walkSubtree<T>(top: string, walker: Walker<T>): Promise<vo
 }
 
 function hasChildren({ children = [] }: Entered<unknown>): boolean {
-  return (children instanceof ChildList ? children.listBytes : children.length) > 0
+  return (children instanceof ChildNameReader ? children.listBytes : children.length) > 0
 }
 
 async function nextBatch<T>(open: Place<T>[], walker: Walker<T>): Promise<readonly Next<T>[]> {
@@ -106,7 +106,8 @@ async function nextBatch<T>(open: Place<T>[], walker: Walker<T>): Promise<readon
       characters += path.length + name.length
       if (batch.length >= (walker.atOnce ?? AT_ONCE) || characters > BATCH_CHARACTERS) return batch
     }
-    if (names instanceof ChildList && names.hasMore && (await readMore(names, path, open))) continue
+    if (names instanceof ChildNameReader && names.hasMore && (await readMore(names, path, open)))
+      continue
     open.pop()
     parent.names = undefined
     await leaveFinished(parent, walker)
@@ -116,12 +117,12 @@ async function nextBatch<T>(open: Place<T>[], walker: Walker<T>): Promise<readon
 
 /** Reads the next part of a child list. Returns false if another client has deleted the znode. */
 async function readMore<T>(
-  list: ChildList,
+  list: ChildNameReader,
   path: string,
   open: readonly Place<T>[],
 ): Promise<boolean> {
   let freeBytes = NAMES_BYTES + list.heldBytes
-  for (const { names } of open) if (names instanceof ChildList) freeBytes -= names.heldBytes
+  for (const { names } of open) if (names instanceof ChildNameReader) freeBytes -= names.heldBytes
   try {
     // Leave half of the budget for the lists of deeper znodes.
     await list.readMore(path, freeBytes / 2)

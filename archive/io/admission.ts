@@ -2,23 +2,23 @@
  * Decides whether a new timeline may begin, and claims the archive for it (archive.md "Ownership").
  */
 import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
-import { lineOf, RESTORED_EPOCH_MIN } from '../descent.ts'
+import { RESTORED_EPOCH_MIN, timelinesInLine } from '../descent.ts'
 import { unlessDamage } from '../errors.ts'
 import type { ReceivedTree } from '../follower.ts'
 import { keyOf, OWNERS } from '../names.ts'
 import {
   type Claimant,
+  type EnsembleIdentity,
   entryOf,
   hasIdentity,
   hasOutlived,
-  type Identity,
   isElsewhere,
-  type Placement,
   placeAfter,
   placeInstead,
   refusalReason,
   refusalText,
   seemsWrittenBy,
+  type TimelinePlacement,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import type { Store } from '../store.ts'
@@ -32,7 +32,7 @@ import { readCatalog } from './read-catalog.ts'
 import type { TimelineWriter } from './timeline-writer.ts'
 
 /** An ensemble that needs a new timeline. */
-export interface Candidate extends Identity {
+export interface Candidate extends EnsembleIdentity {
   /** The name of the new timeline. */
   readonly name: string
   readonly tree: ReceivedTree
@@ -54,7 +54,7 @@ export interface NotAdmitted {
 }
 
 export interface Admitted {
-  readonly placement: Placement
+  readonly placement: TimelinePlacement
   /** What the decision is based on. */
   readonly catalog: Catalog
 }
@@ -155,7 +155,7 @@ async function evidenceOf(
   parent: Timeline,
 ): Promise<Evidence> {
   const { tree, former, contradicts } = candidate
-  const line = lineOf(catalog.timelines, parent)
+  const line = timelinesInLine(catalog.timelines, parent)
   const descentOf = async (): Promise<Evidence['descent']> => {
     if (hasIdentity(parent, candidate)) return 'identity'
     if (await holdsWitness(store, line, witnessOf(tree.database))) return 'witness'

@@ -4,7 +4,7 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
-import { dataOf, keyOf, type Named, timelineName } from '../names.ts'
+import { keyOf, type Named, snapshotOfCopy, timelineName } from '../names.ts'
 import { Scope } from '../scope.ts'
 import { NEWEST, type Target } from '../target.ts'
 import { creations, minute, z } from '../testing/ledger.ts'
@@ -24,7 +24,7 @@ import {
 
 const OURS = creations('/n')
 const OTHER = creations('/other')
-const SNAPSHOT = dataOf(copyAt(5))
+const SNAPSHOT = snapshotOfCopy(copyAt(5))
 const LAST = segmentAfter(7)
 
 async function archive(ledger = OURS) {
@@ -211,7 +211,7 @@ test('decay that no listing shows is found after a day', async t => {
 })
 
 test('an older chain with an unreadable object is no longer promised, and cold is no damage', async () => {
-  for (const named of [copyAt(1), dataOf(copyAt(1)), segmentAfter(3)]) {
+  for (const named of [copyAt(1), snapshotOfCopy(copyAt(1)), segmentAfter(3)]) {
     const { store, health, examine } = await archive()
     Object.assign(store.objects.get(keyOf(named))!, { isCold: true, content: Buffer.alloc(1) })
     await examine()

@@ -11,15 +11,15 @@ import {
   timelineIn,
   type Window,
 } from '../catalog.ts'
-import { type Choice, newestOf, ownerText, timelinesOf, windowOf } from '../choice.ts'
-import { lineOf, succeeds } from '../descent.ts'
+import { newestTimeline, ownerText, type TimelineChoice, timelinesOf, windowOf } from '../choice.ts'
+import { succeeds, timelinesInLine } from '../descent.ts'
 import { ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
-import type { End, History, Origin, Reader, State } from '../history.ts'
-import { type Copy, dataOf, keyOf, type Segment } from '../names.ts'
+import type { End, History, HistoryReader, Origin, PastState } from '../history.ts'
+import { type Copy, keyOf, type Segment, snapshotOfCopy } from '../names.ts'
 import { Replay, txnAt } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
-import { placeOf, type Store } from '../store.ts'
+import { fullObjectName, type Store } from '../store.ts'
 import { NEWEST, type Target, timeText } from '../target.ts'
 import {
   fetchSegment,
@@ -127,7 +127,7 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
   const what = `has the digest ${manifest.digest}; expected ${digest}, as the chain before it gives`
-  throw damaged(placeOf(store, keyOf(next)), what)
+  throw damaged(fullObjectName(store, keyOf(next)), what)
 }
 
 /** How far the time may go back between transactions, because the clocks of two leaders differ. */
@@ -162,10 +162,10 @@ function originOf(catalog: Catalog, name: string): Origin | undefined {
 
 export class ArchiveHistory implements History {
   readonly #store: Store
-  readonly #choice: Choice
+  readonly #choice: TimelineChoice
   readonly #warn: (message: string) => void
 
-  constructor(store: Store, choice: Choice, warn: (message: string) => void) {
+  constructor(store: Store, choice: TimelineChoice, warn: (message: string) => void) {
     this.#store = store
     this.#choice = choice
     this.#warn = warn
@@ -176,7 +176,7 @@ export class ArchiveHistory implements History {
     return { zxid: last, untilMs }
   }
 
-  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<State> {
+  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<PastState> {
     const store = this.#store
     const catalog = await readCatalog(store)
     const window = windowOf(catalog, target, this.#choice)
@@ -196,16 +196,20 @@ export class ArchiveHistory implements History {
         // Falling back to an older chain helps only if the copy is damaged, because it uses the
         // same segments.
         const { object } = error
-        if (![chain.copy, dataOf(chain.copy)].some(each => object?.endsWith(keyOf(each)))) break
+        if (![chain.copy, snapshotOfCopy(chain.copy)].some(each => object?.endsWith(keyOf(each))))
+          break
       }
     }
     throw first
   }
 
   /** Reads the line of timelines that ends with the newest state. */
-  async read(reader: Reader, sinceMs: number = 0): Promise<void> {
+  async read(reader: HistoryReader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
-    const line = lineOf(timelinesOf(catalog, this.#choice), newestOf(catalog, this.#choice))
+    const line = timelinesInLine(
+      timelinesOf(catalog, this.#choice),
+      newestTimeline(catalog, this.#choice),
+    )
     for (const [history, timelines] of groupBy(line, each => each.history)) {
       const windows = timelines.flatMap(each => each.windows)
       await this.#readOnce(
@@ -220,7 +224,11 @@ export class ArchiveHistory implements History {
    * Reads each transaction only once. The windows of one history overlap if two archivers have each
    * begun a timeline.
    */
-  async #readOnce(windows: readonly Window[], reader: Reader, sinceMs: number): Promise<void> {
+  async #readOnce(
+    windows: readonly Window[],
+    reader: HistoryReader,
+    sinceMs: number,
+  ): Promise<void> {
     let reached: Zxid | undefined
     for (const window of windows.filter(({ untilMs }) => untilMs >= sinceMs)) {
       const { copy, segments } = chainFrom(window, window.copies[0])

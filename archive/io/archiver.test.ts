@@ -10,7 +10,7 @@ import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import type { Window } from '../catalog.ts'
 import { ArchiveError } from '../errors.ts'
-import { dataOf, keyOf, type Named, OWNERS } from '../names.ts'
+import { keyOf, type Named, OWNERS, snapshotOfCopy } from '../names.ts'
 import { NEWEST, type Target } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
 import { writeHeader } from './objects.ts'
@@ -82,7 +82,7 @@ test('a damaged, missing or foreign object is named, and no state comes from hal
   await refused(middle!, () => copyFileSync(first!, middle!), /belongs elsewhere: its after/)
   await refused(middle!, () => rmSync(middle!), /transactions after 0x\w+ up to 0x\w+ are missing/)
   await refused(last!, () => rmSync(last!), /are missing/)
-  const [manifest, data] = [fileOf(stage, copies[0]), fileOf(stage, dataOf(copies[0]))]
+  const [manifest, data] = [fileOf(stage, copies[0]), fileOf(stage, snapshotOfCopy(copies[0]))]
   await refused(data, edited('zookeeper', 'zookeepeR'), /is damaged/)
   await refused(data, bytes => gzipSync(gunzipSync(bytes), { level: 0 }), /has the SHA-256/)
   await refused(data, () => rmSync(data), /snapshot.gz: is missing/)
@@ -97,7 +97,7 @@ test('an older copy stands in for a damaged one, and the archiver replaces a bro
   await running.copy()
   await write(served.client, running, 'two')
   await running.stop()
-  writeFileSync(fileOf(stage, dataOf((await newestWindow(stage)).copies[1]!)), 'rubbish')
+  writeFileSync(fileOf(stage, snapshotOfCopy((await newestWindow(stage)).copies[1]!)), 'rubbish')
   equal(await valueAt(stage, NEWEST), 'two')
   match(stage.warnings.join(), /snapshot.gz: is damaged.*an older full copy was used/)
 

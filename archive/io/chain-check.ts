@@ -4,8 +4,8 @@
  */
 import { type Catalog, type Chain, chainFrom, type Timeline, type Window } from '../catalog.ts'
 import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
-import { dataOf, keyOf, type Named } from '../names.ts'
-import { placeOf, type Store } from '../store.ts'
+import { keyOf, type Named, snapshotOfCopy } from '../names.ts'
+import { fullObjectName, type Store } from '../store.ts'
 import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
 
 /** A check reads at most this many new segments. The default interval gives 12 in a minute. */
@@ -13,8 +13,8 @@ const SEGMENTS_READ_MAX = 64
 /** Larger snapshots are read only if their size or time in the store has changed. */
 const SNAPSHOT_READ_MAX_BYTES: number = 16 << 20
 
-export function objectsOf({ copy, segments }: Chain): readonly Named[] {
-  return [copy, dataOf(copy), ...segments]
+export function chainObjects({ copy, segments }: Chain): readonly Named[] {
+  return [copy, snapshotOfCopy(copy), ...segments]
 }
 
 /** Returns the fault of an object that the listing alone reveals, if any. */
@@ -46,7 +46,7 @@ export class ChainCheck {
     }
     const chain = chainFrom(window, copy)
     const versions = new Map<string, string>()
-    for (const named of objectsOf(chain)) {
+    for (const named of chainObjects(chain)) {
       const fault = listedFault(catalog, named)
       if (fault !== undefined) throw fault
       const found = catalog.listed.get(keyOf(named))
@@ -56,11 +56,11 @@ export class ChainCheck {
       this.#passed.has(key) ? this.#passed.get(key) !== versions.get(key) : isDueIfNew
 
     const manifest = await readManifest(store, copy)
-    const data = keyOf(dataOf(copy))
+    const data = keyOf(snapshotOfCopy(copy))
     const bytes = catalog.listed.get(data)?.bytes
     if (bytes !== manifest.bytes) {
       const what = `is damaged: it has ${bytes} bytes; expected ${manifest.bytes}`
-      throw damaged(placeOf(store, data), what)
+      throw damaged(fullObjectName(store, data), what)
     }
     if (isDue(data, bytes <= SNAPSHOT_READ_MAX_BYTES)) await checkSnapshot(store, copy, manifest)
     for (const [i, segment] of chain.segments.toReversed().entries()) {

@@ -7,7 +7,7 @@ import { RESTORED_FROM_FILE } from '../../node/config/foreign-disk.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { EPOCH_FILES } from '../../node/storage/epoch-files.ts'
 import { snapshotName, zxidOfName } from '../../node/storage/file-names.ts'
-import type { State } from '../history.ts'
+import type { PastState } from '../history.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { timeText } from '../target.ts'
 
@@ -71,7 +71,7 @@ export async function earlierRestore(dataDir: string): Promise<Restored | undefi
  */
 export async function writeDataDirectory(
   dataDir: string,
-  { database, timeMs, timeline }: State,
+  { database, timeMs, timeline }: PastState,
   { keepsSessions, myid }: Options,
 ): Promise<Restored> {
   const { tree, lastZxid } = database

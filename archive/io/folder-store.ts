@@ -6,7 +6,7 @@ import { dirname, join, relative, resolve, sep } from 'node:path'
 import { messageOf } from '../../lib/base/error-message.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { ArchiveError, damaged } from '../errors.ts'
-import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
+import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
 /** A temporary file that hasn't changed for this long is no longer being written. */
@@ -61,7 +61,9 @@ export class FolderStore implements Store {
     try {
       yield* createReadStream(this.#path(key), { highWaterMark: 1 << 20 })
     } catch (error) {
-      throw isMissing(error) ? damaged(placeOf(this, key), 'is missing') : this.#failure(key, error)
+      throw isMissing(error)
+        ? damaged(fullObjectName(this, key), 'is missing')
+        : this.#failure(key, error)
     }
   }
 
@@ -114,7 +116,7 @@ export class FolderStore implements Store {
     const isGone = isMissing(error) && (error as NodeJS.ErrnoException).path === this.location
     const message = isGone
       ? `${this.location}: no such folder; expected one that exists`
-      : `${placeOf(this, key)}: ${messageOf(error)}`
+      : `${fullObjectName(this, key)}: ${messageOf(error)}`
     return new ArchiveError('store', message)
   }
 }

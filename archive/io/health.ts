@@ -10,13 +10,13 @@ import {
   type Window,
 } from '../catalog.ts'
 import { damaged, isDamage, unlessDamage } from '../errors.ts'
-import { type Copy, dataOf, keyOf, type Named, OWNERS, ROOT } from '../names.ts'
-import { placeOf, type Store } from '../store.ts'
+import { type Copy, keyOf, type Named, OWNERS, ROOT, snapshotOfCopy } from '../names.ts'
+import { fullObjectName, type Store } from '../store.ts'
 import { verifyChain } from './archive-history.ts'
-import { ChainCheck, listedFault, objectsOf } from './chain-check.ts'
+import { ChainCheck, chainObjects, listedFault } from './chain-check.ts'
 import { ownersVersion } from './read-catalog.ts'
 
-export interface Findings {
+export interface HealthFindings {
   /** The times of the copies after all known damage. */
   readonly soundMs: readonly number[]
   readonly newest: Copy
@@ -39,7 +39,7 @@ export class Health {
   readonly #log: Log
   readonly #name: string
   readonly #check: ChainCheck
-  #findings: Findings | undefined = undefined
+  #findings: HealthFindings | undefined = undefined
   /** Key of the copy that was the newest at the last verification. */
   #verified = ''
   #verifiedUntilMs = 0
@@ -60,7 +60,7 @@ export class Health {
    * The result of the last verification, or undefined if the newest chain is damaged or not yet
    * verified.
    */
-  get findings(): Findings | undefined {
+  get findings(): HealthFindings | undefined {
     return this.#findings
   }
 
@@ -106,7 +106,7 @@ export class Health {
     if (timeline !== undefined && window !== undefined && window.last >= confirmed) {
       return { timeline, window }
     }
-    const place = placeOf(this.#store, ROOT + this.#name)
+    const place = fullObjectName(this.#store, ROOT + this.#name)
     throw damaged(place, `cannot be restored: objects up to ${hex(confirmed)} are missing`)
   }
 
@@ -115,7 +115,7 @@ export class Health {
     catalog: Catalog,
     { holes }: Timeline,
     window: Window,
-  ): Promise<Pick<Findings, 'verifiedMs' | 'olderDamage'>> {
+  ): Promise<Pick<HealthFindings, 'verifiedMs' | 'olderDamage'>> {
     const [newest = window.copies[0], ...older] = window.copies.toReversed()
     await verifyChain(this.#store, window, newest)
     let olderDamage = older.length === 0 ? holes.at(-1) : undefined
@@ -142,12 +142,14 @@ export class Health {
     const isFaulty = (named: Named): boolean => listedFault(catalog, named) !== undefined
     const soundFrom = segments.findLast(isFaulty)?.last ?? 0n
     const isDamaged = (copy: Copy): boolean =>
-      copy.zxid < soundFrom || this.#damaged.has(keyOf(copy)) || [copy, dataOf(copy)].some(isFaulty)
+      copy.zxid < soundFrom ||
+      this.#damaged.has(keyOf(copy)) ||
+      [copy, snapshotOfCopy(copy)].some(isFaulty)
     const sound = copies.slice(copies.slice(0, -1).findLastIndex(isDamaged) + 1)
     return sound.map(momentMs)
   }
 }
 
 function isCold({ listed }: Catalog, window: Window, copy: Copy): boolean {
-  return objectsOf(chainFrom(window, copy)).some(each => listed.get(keyOf(each))?.isCold)
+  return chainObjects(chainFrom(window, copy)).some(each => listed.get(keyOf(each))?.isCold)
 }

@@ -5,7 +5,7 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import { encodeQuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { LinkSecurity } from '../../node/io/links/link-security.ts'
 import { QuorumReceiver } from '../../node/io/links/quorum-receiver.ts'
-import { Follower, type ReceivedTree, type Tip } from '../follower.ts'
+import { ArchiveFollower, type ReceivedTree, type Tip } from '../follower.ts'
 import { newDatabase } from '../replay.ts'
 
 /** How to reach an ensemble. */
@@ -20,7 +20,7 @@ export interface EnsembleAccess {
   readonly silentMs: number
 }
 
-export interface LinkEvents {
+export interface LeaderLinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
   upToDate(link: Link, tree: ReceivedTree | undefined): void
   /** Called after everything received so far from a leader with a quorum has been delivered. */
@@ -28,7 +28,7 @@ export interface LinkEvents {
 }
 
 /** How a link presents itself to the leader. */
-export interface Learner {
+export interface LearnerRequest {
   /** A server id that no other open link uses. */
   readonly serverId: bigint
   /** Where to continue. If it is undefined, the link asks for the whole tree. */
@@ -45,7 +45,7 @@ const FIELD_MAX_BYTES: number = 256 << 20
 /** A connection to one quorum port. Only the member that leads accepts it and answers. */
 export class Link {
   readonly address: HostPort
-  readonly follower: Follower
+  readonly follower: ArchiveFollower
   /** Resolves with the reason when the connection has ended. */
   readonly ended: Promise<Error>
   /** Closes the link. No events follow. */
@@ -54,13 +54,13 @@ export class Link {
   constructor(
     address: HostPort,
     { security, silentMs }: EnsembleAccess,
-    { serverId, tip }: Learner,
-    events: LinkEvents,
+    { serverId, tip }: LearnerRequest,
+    events: LeaderLinkEvents,
     onAnswer: (link: Link) => void = () => {},
   ) {
     this.address = address
     const receiver = new QuorumReceiver(FIELD_MAX_BYTES, newDatabase)
-    const follower = new Follower(tip, {
+    const follower = new ArchiveFollower(tip, {
       send: packet => socket.write(encodeQuorumPacket(packet)),
       transaction: (zxid, entry) => events.transaction(zxid, entry),
       upToDate: tree => events.upToDate(this, tree),
@@ -118,8 +118,8 @@ const QUICK_ROUNDS = 50
  */
 export function findLeader(
   ensemble: EnsembleAccess,
-  learner: Learner,
-  events: LinkEvents,
+  learner: LearnerRequest,
+  events: LeaderLinkEvents,
   onFailure: (reasons: string) => void,
   signal: AbortSignal,
 ): Promise<Link | undefined> {

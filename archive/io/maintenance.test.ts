@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import type { Log } from '../../lib/base/ports.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import { ArchiveError } from '../errors.ts'
-import { type Copy, dataOf, keyOf, timelineName } from '../names.ts'
+import { type Copy, keyOf, snapshotOfCopy, timelineName } from '../names.ts'
 import { newDatabase } from '../replay.ts'
 import type { Store } from '../store.ts'
 import { timeText } from '../target.ts'
@@ -70,7 +70,7 @@ test('a copy expires only if the clocks of leader, store and archiver all say so
 
 test('an expired copy stays if the next one is damaged', async () => {
   const store = await archiveOf([8, 6, 4, 0])
-  await store.write(keyOf(dataOf(copyOf(4))), [Buffer.from('damaged')])
+  await store.write(keyOf(snapshotOfCopy(copyOf(4))), [Buffer.from('damaged')])
   const { ages, warning = '' } = await prune(store, 3)
   deepEqual(ages, [6, 4, 0])
   match(warning, /expired objects stay: .* is damaged/)
@@ -183,7 +183,7 @@ test('damage leads to a new copy at once, but an outage of the store does not', 
   })
   equal((await step(60_000)).failure?.reason, 'StoreFails')
   await step()
-  await store.remove(keyOf(dataOf(copyAt(5))))
+  await store.remove(keyOf(snapshotOfCopy(copyAt(5))))
   equal((await step(1000)).failure?.reason, 'VerificationFailed')
   const { failure, findings } = await step()
   deepEqual([failure, findings?.newest.zxid, leader.trees], [undefined, z(9), 1])

@@ -11,7 +11,7 @@ import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
 import { lostBeginning } from '../retention.ts'
 import { hasTerms, RetentionAgreement } from '../retention-agreement.ts'
 import { timeText } from '../target.ts'
-import { type Findings, Health } from './health.ts'
+import { Health, type HealthFindings } from './health.ts'
 import { writeCopy } from './objects.ts'
 import { pause } from './pauses.ts'
 import { Pruner, type PrunerOptions } from './pruner.ts'
@@ -40,7 +40,7 @@ export interface MaintenanceOptions extends PrunerOptions, Claimant {
 type Failure = Pick<ArchiverStatus, 'reason' | 'message'>
 
 export interface MaintenanceReport {
-  readonly findings: Findings | undefined
+  readonly findings: HealthFindings | undefined
   readonly failure: Failure | undefined
   readonly fork: Fork | undefined
   /** Describes backups that were deleted before they expired. */

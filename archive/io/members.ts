@@ -25,7 +25,7 @@ import { environmentOf, readConfigFile } from '../../node/io/process/member-conf
 import { ArchiveError } from '../errors.ts'
 import type { EnsembleAccess } from './leader-link.ts'
 
-export interface Members extends EnsembleAccess {
+export interface MemberAccess extends EnsembleAccess {
   /**
    * Adds the server lines that a leader has sent, because a reconfiguration may replace all
    * members.
@@ -45,7 +45,7 @@ function addressesIn(text: string): readonly HostPort[] {
 function learning(
   given: () => readonly HostPort[],
   rest: Omit<EnsembleAccess, 'addresses'>,
-): Members {
+): MemberAccess {
   let learned: readonly HostPort[] = []
   return {
     ...rest,
@@ -60,7 +60,7 @@ function learning(
 }
 
 /** Creates the access to an ensemble that uses neither TLS nor SASL between its members. */
-export function membersAt(addresses: readonly HostPort[]): Members {
+export function membersAt(addresses: readonly HostPort[]): MemberAccess {
   return learning(() => addresses, { security: PLAINTEXT, silentMs: SILENT_MS })
 }
 
@@ -72,7 +72,7 @@ export async function membersOf(
   zooCfg: string,
   env: NodeJS.ProcessEnv,
   log: Log,
-): Promise<Members> {
+): Promise<MemberAccess> {
   const config = configAt(zooCfg, env)
   const { quorum } = config
   if (quorum === undefined) {

@@ -9,7 +9,14 @@ import { headerOf, matchesAnyForm } from '../../lib/wire/records/txn-identity.ts
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { ArchiveError, damaged } from '../errors.ts'
-import { type Copy, dataOf, type Header, keyOf, type OwnerRecord, type Segment } from '../names.ts'
+import {
+  type Copy,
+  type Header,
+  keyOf,
+  type OwnerRecord,
+  type Segment,
+  snapshotOfCopy,
+} from '../names.ts'
 import {
   type CopyFields,
   encodeRecord,
@@ -21,7 +28,7 @@ import { newDatabase } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
 import type { SegmentLog } from '../segment-log.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
-import { type Chunks, placeOf, type Store } from '../store.ts'
+import { type Chunks, fullObjectName, type Store } from '../store.ts'
 
 /** Higher compression levels take twice as long, and save only a few percent. */
 const GZIP = { level: 2, chunkSize: 256 << 10 } as const
@@ -44,7 +51,7 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
     throw new ArchiveError('store', `${messageOf(error)}, just after the store confirmed it`)
   })
   if (found.equals(bytes)) return
-  throw new ArchiveError('store', `${placeOf(store, key)}: the store has kept other bytes`)
+  throw new ArchiveError('store', `${fullObjectName(store, key)}: the store has kept other bytes`)
 }
 
 /**
@@ -60,7 +67,7 @@ export function writeHeader(
 }
 
 export async function readHeader(store: Store, named: Header | OwnerRecord): Promise<HeaderFields> {
-  return parseRecord(named, await readAll(store, keyOf(named)), placeOf(store, keyOf(named)))
+  return parseRecord(named, await readAll(store, keyOf(named)), fullObjectName(store, keyOf(named)))
 }
 
 /** Compresses a segment. `before` is the transaction that the segment follows, if it is known. */
@@ -107,7 +114,7 @@ export async function unpackSegment(
   segment: Segment,
   packed: Uint8Array,
 ): Promise<ReadSegment> {
-  const place = placeOf(store, keyOf(segment))
+  const place = fullObjectName(store, keyOf(segment))
   const bytes = await promisify(gunzip)(packed, GZIP).catch((error: unknown) => {
     throw damaged(place, `cannot be unpacked: ${messageOf(error)}`)
   })
@@ -146,7 +153,7 @@ function through(chunks: Chunks, transform: NodeJS.ReadWriteStream): AsyncIterab
  */
 export async function writeCopy(store: Store, copy: Copy, database: Database): Promise<CopyFields> {
   const { chunks, sum } = summed(through(snapshotBytes(database), createGzip(GZIP)))
-  await store.write(keyOf(dataOf(copy)), chunks)
+  await store.write(keyOf(snapshotOfCopy(copy)), chunks)
   const { digest, nodeCount: znodes } = database.tree
   const fields = { digest: hex(digest), znodes, bytes: sum.bytes, sha256: sum.hash.digest('hex') }
   await writeChecked(store, keyOf(copy), encodeRecord(copy, fields))
@@ -154,15 +161,15 @@ export async function writeCopy(store: Store, copy: Copy, database: Database): P
 }
 
 export async function readManifest(store: Store, copy: Copy): Promise<CopyFields> {
-  return parseRecord(copy, await readAll(store, keyOf(copy)), placeOf(store, keyOf(copy)))
+  return parseRecord(copy, await readAll(store, keyOf(copy)), fullObjectName(store, keyOf(copy)))
 }
 
 /** Compares the checksum of a snapshot, without building its tree. */
 export async function checkSnapshot(store: Store, copy: Copy, manifest: CopyFields): Promise<void> {
-  const key = keyOf(dataOf(copy))
+  const key = keyOf(snapshotOfCopy(copy))
   const hash = createHash('sha256')
   for await (const chunk of store.read(key)) hash.update(chunk)
-  checkSum(placeOf(store, key), hash.digest('hex'), manifest.sha256)
+  checkSum(fullObjectName(store, key), hash.digest('hex'), manifest.sha256)
 }
 
 export async function readCopy(
@@ -171,8 +178,8 @@ export async function readCopy(
   scope: Pick<Scope, 'isWhole' | 'loader'> = WHOLE_TREE,
 ): Promise<Database> {
   const manifest = await readManifest(store, copy)
-  const key = keyOf(dataOf(copy))
-  const place = placeOf(store, key)
+  const key = keyOf(snapshotOfCopy(copy))
+  const place = fullObjectName(store, key)
   const { chunks, sum } = summed(store.read(key))
   const database = newDatabase()
   const parser = new SnapshotParser(scope.loader(database))

@@ -15,10 +15,10 @@ import { keyOf, OWNERS, timelineName } from '../names.ts'
 import {
   adopted,
   type Claimant,
-  type Identity,
+  type EnsembleIdentity,
   isElsewhere,
   ownTimeline,
-  type Placement,
+  type TimelinePlacement,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
 import { firstTerms } from '../retention-agreement.ts'
@@ -29,8 +29,8 @@ import { admit, type Candidate, COLLISION, claim, type NotAdmitted } from './adm
 import {
   type EnsembleAccess,
   findLeader,
+  type LeaderLinkEvents,
   type Link,
-  type LinkEvents,
   newServerId,
   treeOf,
 } from './leader-link.ts'
@@ -95,11 +95,11 @@ export class Recorder {
   #proven: TimelineWriter | undefined = undefined
   /** The current link, once it has caught up with the leader. */
   #link: Link | undefined = undefined
-  #identity: Identity | undefined = undefined
+  #identity: EnsembleIdentity | undefined = undefined
   /** The end of a timeline that the leader could not continue. */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
   /** The placement of the newest timeline, if it was admitted to follow another. */
-  #succession: Placement | undefined = undefined
+  #succession: TimelinePlacement | undefined = undefined
   #refusal: string | undefined = undefined
   #linkFailure: string | undefined = undefined
   #heard: Instant | undefined = undefined
@@ -124,7 +124,7 @@ export class Recorder {
   }
 
   /** The placement of a new timeline that can't begin because writes to the store fail. */
-  get blocked(): Placement | undefined {
+  get blocked(): TimelinePlacement | undefined {
     return this.#outbox.failure === undefined ? undefined : this.#succession
   }
 
@@ -168,7 +168,7 @@ export class Recorder {
     return this.#options.ensemble.addresses().map(printHostPort).join()
   }
 
-  #identityOf({ follower: { ensemble, epoch } }: Link): Identity {
+  #identityOf({ follower: { ensemble, epoch } }: Link): EnsembleIdentity {
     return { ensemble, epoch, members: this.#members() }
   }
 
@@ -218,7 +218,7 @@ export class Recorder {
     return true
   }
 
-  readonly #events: LinkEvents = {
+  readonly #events: LeaderLinkEvents = {
     transaction: (zxid, entry) => {
       const writer = this.#writer
       if (this.#isFull || writer === undefined) return

@@ -14,7 +14,7 @@ import {
 } from '@aws-sdk/client-s3'
 import { messageOf } from '../../lib/base/error-message.ts'
 import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
-import { type Chunks, type Listed, placeOf, type Store } from '../store.ts'
+import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
 import {
   configOf,
   type Encryption,
@@ -142,15 +142,15 @@ export class S3Store implements Store {
   #failure(key: string, error: unknown): ArchiveError {
     if (error instanceof ArchiveError) return error
     const { name, code } = error as NodeJS.ErrnoException
-    if (name === 'NoSuchKey') return damaged(placeOf(this, key), 'is missing')
-    if (name === 'InvalidObjectState') return inColdStorage(placeOf(this, key))
+    if (name === 'NoSuchKey') return damaged(fullObjectName(this, key), 'is missing')
+    if (name === 'InvalidObjectState') return inColdStorage(fullObjectName(this, key))
     const words = [name === 'Error' ? undefined : name, messageOf(error) || code]
     // Errors of a proxy quote its URL, with the password.
     const text = words
       .filter(Boolean)
       .join(': ')
       .replace(/\/\/[^/\s]*@/g, '//')
-    return new ArchiveError('store', `${placeOf(this, key)}: ${text}`)
+    return new ArchiveError('store', `${fullObjectName(this, key)}: ${text}`)
   }
 }
 

@@ -6,10 +6,10 @@ import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
 import { unnamedSource } from '../../node/storage/snapshot.ts'
 import { ArchiveError, damaged } from '../errors.ts'
-import type { State } from '../history.ts'
+import type { PastState } from '../history.ts'
 import { loadSnapshot } from '../replay.ts'
 import { type Scope, WHOLE_TREE } from '../scope.ts'
-import { placeOf, type Store } from '../store.ts'
+import { fullObjectName, type Store } from '../store.ts'
 
 /**
  * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the snapshot
@@ -20,8 +20,8 @@ export async function readSnapshotObject(
   key: string,
   warn: (message: string) => void,
   scope: Scope = WHOLE_TREE,
-): Promise<State> {
-  const place = placeOf(store, key)
+): Promise<PastState> {
+  const place = fullObjectName(store, key)
   const chunks = store.read(key)[Symbol.asyncIterator]()
   const next = async (): Promise<Uint8Array | null> => {
     const chunk = await chunks.next()

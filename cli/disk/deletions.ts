@@ -17,7 +17,7 @@ export interface Deletion {
   count: number
 }
 
-export interface Write {
+export interface ConcurrentWrite {
   readonly zxid: Zxid
   readonly path: string
 }
@@ -32,7 +32,7 @@ export interface Deletions {
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
   /** What other sessions wrote into the subtree while `ofTop` ran. */
-  readonly writes: readonly Write[]
+  readonly writes: readonly ConcurrentWrite[]
   /** For each gap after `ofTop`, the last transaction before it. */
   readonly gaps: readonly Zxid[]
 }
@@ -78,12 +78,12 @@ class DeletionFinder implements Deletions {
   ofTop: Deletion | undefined = undefined
   before: readonly Deletion[] = []
   since: Deletion[] = []
-  writes: readonly Write[] = []
+  writes: readonly ConcurrentWrite[] = []
   gaps: Zxid[] = []
   readonly deletedSince = new Set<string>()
   readonly #top: string
   readonly #running = new Map<SessionId, Deletion>()
-  #recentWrites: Write[] = []
+  #recentWrites: ConcurrentWrite[] = []
   #reached: Zxid | undefined = undefined
   #lastMs = 0
   #history: string | undefined = undefined

@@ -5,15 +5,15 @@ import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
 import type { LogEntry } from './log-entries.ts'
 
 /** A run of consecutive transactions with the same result in the comparison. */
-export interface Run {
+export interface ComparedRun {
   readonly where: 'both' | 'left' | 'right' | 'different'
   readonly first: string
   readonly last: string
   readonly count: number
 }
 
-export interface Comparison {
-  readonly runs: readonly Run[]
+export interface LogComparison {
+  readonly runs: readonly ComparedRun[]
   /** The first pairs of transactions that have the same zxid but different bytes. */
   readonly different: readonly (readonly [LogEntry, LogEntry])[]
   /**
@@ -37,10 +37,10 @@ async function after(entries: Entries, last: Zxid | undefined): Promise<LogEntry
   }
 }
 
-export async function compareLogs(left: Entries, right: Entries): Promise<Comparison> {
-  const runs: { where: Run['where']; first: Zxid; last: Zxid; count: number }[] = []
+export async function compareLogs(left: Entries, right: Entries): Promise<LogComparison> {
+  const runs: { where: ComparedRun['where']; first: Zxid; last: Zxid; count: number }[] = []
   const different: (readonly [LogEntry, LogEntry])[] = []
-  const add = (where: Run['where'], zxid: Zxid): void => {
+  const add = (where: ComparedRun['where'], zxid: Zxid): void => {
     const run = runs.at(-1)
     if (run?.where !== where) runs.push({ where, first: zxid, last: zxid, count: 1 })
     else Object.assign(run, { last: zxid, count: run.count + 1 })
@@ -74,7 +74,7 @@ export async function compareLogs(left: Entries, right: Entries): Promise<Compar
 }
 
 export function comparisonText(
-  { runs, isConsistent }: Comparison,
+  { runs, isConsistent }: LogComparison,
   [left, right]: readonly [string, string],
 ): string {
   const places = {

@@ -10,12 +10,12 @@ import {
   diskJson,
   disksText,
   lossesOf,
-  type MemberDisk,
   noQuorumText,
+  type ReportedDisk,
   votersText,
 } from './recovery-text.ts'
 
-function chosen(member: number, epoch: number): MemberDisk {
+function chosen(member: number, epoch: number): ReportedDisk {
   const recovery = { epoch, timeMs: 0, replaced: [], voters: [], observers: [] }
   const report = diskOf('1a:9', { ensembleId: BigInt(2 * member + 1), recovery })
   return { member, state: 'waits for you', report }
@@ -27,7 +27,7 @@ test('a decision of the same moment is named, and an earlier one is not', () => 
 })
 
 test('a write before the known terms is kept if both disks have a later transaction', () => {
-  const restored = (member: number, terms: string): MemberDisk => {
+  const restored = (member: number, terms: string): ReportedDisk => {
     return { member, state: 'no leader', report: diskOf(terms, { lastWrite: makeZxid(1, 5) }) }
   }
   const first = restored(1, '7a:2')
@@ -51,16 +51,16 @@ test('a plan says when its voters stop an ensemble that serves', () => {
 
 function disk(
   member: number,
-  state: MemberDisk['state'],
+  state: ReportedDisk['state'],
   terms = '1a:5',
   rest: Partial<DiskReport> = {},
-): MemberDisk {
+): ReportedDisk {
   return { member, state, report: diskOf(terms, rest) }
 }
 
 test('a plan says which writes each member loses', () => {
   const own = disk(1, 'no leader', '1a:5 2a:3', { differsFrom: [3] })
-  const cases: [MemberDisk, RegExp][] = [
+  const cases: [ReportedDisk, RegExp][] = [
     [disk(2, 'no leader', '1a:5 2a:7'), /loses its changes after 0x200000003 up to 0x200000007\./],
     [disk(2, 'serves', '1a:5 2a:7'), /any writes that it accepts/],
     [disk(2, 'no leader', '1a:5 2a:7', { lastWrite: makeZxid(2, 3) }), /loses nothing/],
@@ -73,7 +73,7 @@ test('a plan says which writes each member loses', () => {
 })
 
 test('sessions stay only if the leader is chosen with all its voters', () => {
-  const text = (state: MemberDisk['state'], voters = [1, 2, 3]) =>
+  const text = (state: ReportedDisk['state'], voters = [1, 2, 3]) =>
     clientsText(disk(1, state), [disk(2, 'serves')], [1, 2], voters).join()
   assert.match(text('leads'), /keep their sessions/)
   assert.match(text('leads', [1]), /^All sessions end/)
@@ -82,7 +82,7 @@ test('sessions stay only if the leader is chosen with all its voters', () => {
 })
 
 test('consent outlasts ordinary writes, but not a new leader or a new loss', () => {
-  const key = (own: MemberDisk['state'], other: MemberDisk['state'], terms: string) =>
+  const key = (own: ReportedDisk['state'], other: ReportedDisk['state'], terms: string) =>
     consequencesKey(1, [disk(1, own), disk(2, other, terms)])
   assert.equal(key('leads', 'serves', '1a:4'), key('leads', 'serves', '1a:6'))
   assert.equal(key('leads', 'not reached', '1a:6'), key('leads', 'not reached', '1a:7'))

@@ -10,7 +10,7 @@ import { tableOf } from '../table.ts'
 
 export { apacheRefusal } from '../../node/zab/disks/recovery.ts'
 
-export interface MemberDisk {
+export interface ReportedDisk {
   readonly member: PeerId
   /**
    * The member's state. With `not reached`, the disk is known only from another member's earlier
@@ -30,12 +30,12 @@ export interface MemberDisk {
   readonly setAside?: readonly string[]
 }
 
-export function isServing({ state }: MemberDisk): boolean {
+export function isServing({ state }: ReportedDisk): boolean {
   return state === 'leads' || state === 'serves'
 }
 
 /** The notices that an administrator needs in addition to the table. */
-export function noticesOf(disks: readonly MemberDisk[]): readonly string[] {
+export function noticesOf(disks: readonly ReportedDisk[]): readonly string[] {
   const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
   const folders = disks.flatMap(({ member, setAside = [] }) =>
     setAside.map(folder => `Member ${member} has set data aside in ${shownName(folder)}.`),
@@ -62,7 +62,7 @@ export function awaitingQuorumText(member: PeerId): string {
  * Explains why a recovery hasn't led to a quorum. If two recoveries have the same epoch, neither
  * replaces the other.
  */
-export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): string {
+export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): string {
   const own = disks.find(disk => disk.member === member)?.report
   const rival = disks.find(
     ({ report: { ensembleId, recovery } }) =>
@@ -76,7 +76,7 @@ export function noQuorumText(member: PeerId, disks: readonly MemberDisk[]): stri
 }
 
 /** A key that changes when choosing `member` would have other consequences than those shown. */
-export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): string {
+export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
     // Members that serve the same history take turns being ahead, so their zxids must not affect
@@ -94,8 +94,8 @@ export function consequencesKey(member: PeerId, disks: readonly MemberDisk[]): s
 
 /** Describes what clients will notice. `former` lists the voters before the recovery. */
 export function clientsText(
-  chosen: MemberDisk,
-  disks: readonly MemberDisk[],
+  chosen: ReportedDisk,
+  disks: readonly ReportedDisk[],
   former: readonly PeerId[],
   voters: readonly PeerId[],
 ): readonly string[] {
@@ -113,7 +113,7 @@ export function clientsText(
   return lines
 }
 
-export function diskJson({ member, state, report, setAside = [] }: MemberDisk): object {
+export function diskJson({ member, state, report, setAside = [] }: ReportedDisk): object {
   const { ensembleId, last, znodes } = report
   const lastWrite = lastWriteTime(report) ?? null
   return {
@@ -127,7 +127,7 @@ export function diskJson({ member, state, report, setAside = [] }: MemberDisk): 
   }
 }
 
-export function disksText(disks: readonly MemberDisk[]): readonly string[] {
+export function disksText(disks: readonly ReportedDisk[]): readonly string[] {
   const rows = disks.map(({ member, state, report }) => [
     String(member),
     state,
@@ -144,8 +144,8 @@ export function disksText(disks: readonly MemberDisk[]): readonly string[] {
  * configuration lists.
  */
 export function lossesOf(
-  chosen: MemberDisk,
-  disks: readonly MemberDisk[],
+  chosen: ReportedDisk,
+  disks: readonly ReportedDisk[],
   members: readonly PeerId[],
 ): readonly string[] {
   const unknown = [...new Set(members)].filter(id => !disks.some(({ member }) => member === id))
@@ -155,16 +155,16 @@ export function lossesOf(
   ]
 }
 
-function riskText(chosen: MemberDisk): string {
+function riskText(chosen: ReportedDisk): string {
   return `If it has writes that member ${chosen.member} doesn't have, they may be lost.`
 }
 
-function areDifferent(a: MemberDisk, b: MemberDisk): boolean {
+function areDifferent(a: ReportedDisk, b: ReportedDisk): boolean {
   return a.report.differsFrom.includes(b.member) || b.report.differsFrom.includes(a.member)
 }
 
 /** Whether `chosen` has every change of `disk`, or undefined if that is unknown. */
-function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
+function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined {
   const { lastWrite, terms, znodes } = disk.report
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
@@ -174,14 +174,14 @@ function isKeptBy(chosen: MemberDisk, disk: MemberDisk): boolean | undefined {
 }
 
 /** The newest transaction that both disks are known to have, or 0 if there is none. */
-function lastCommonZxid({ report: a }: MemberDisk, { report: b }: MemberDisk): bigint {
+function lastCommonZxid({ report: a }: ReportedDisk, { report: b }: ReportedDisk): bigint {
   return [...a.terms, ...b.terms]
     .map(({ last }) => last)
     .filter(zxid => contains(a.terms, b.terms, zxid) && contains(b.terms, a.terms, zxid))
     .reduce((newest, zxid) => (zxid > newest ? zxid : newest), 0n)
 }
 
-function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
+function lossOf(chosen: ReportedDisk, disk: ReportedDisk): string {
   const { member, report } = disk
   if (disk.state === 'not reached') {
     const old = `Member ${member} was not reached, so its disk may hold more than the table shows.`
@@ -202,7 +202,7 @@ function lossOf(chosen: MemberDisk, disk: MemberDisk): string {
 }
 
 /** Warns that a detached volume or an archive may be newer than every remaining disk. */
-export function backupText(chosen: MemberDisk): readonly string[] {
+export function backupText(chosen: ReportedDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
     'Acknowledged writes that are on none of these disks will be lost. If a volume was replaced, ' +
@@ -220,7 +220,7 @@ export function votersText(
   voters: readonly PeerId[],
   former: readonly PeerId[],
   reached: readonly PeerId[],
-  disks: readonly MemberDisk[],
+  disks: readonly ReportedDisk[],
 ): readonly string[] {
   const lines = [`The voters are ${voters.join(', ')}.`]
   const dropped = former.filter(id => !voters.includes(id))

@@ -2,14 +2,27 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { splitText } from '../../node/zab/disks/disk-text.ts'
 import { diskOf } from '../../node/zab/testing/disks.ts'
-import { apacheRefusal, lossesOf, type MemberDisk, noticesOf, votersText } from './recovery-text.ts'
-import { noDiskAdvice, remainderOf, type Server, type Sides, splitOf, votersWith } from './sides.ts'
+import {
+  apacheRefusal,
+  lossesOf,
+  noticesOf,
+  type ReportedDisk,
+  votersText,
+} from './recovery-text.ts'
+import {
+  noDiskAdvice,
+  remainderOf,
+  type ServerWithoutReport,
+  type Sides,
+  splitOf,
+  votersWith,
+} from './sides.ts'
 
-function disk(member: number, state: MemberDisk['state'], ensembleId = 0xabn): MemberDisk {
+function disk(member: number, state: ReportedDisk['state'], ensembleId = 0xabn): ReportedDisk {
   return { member, state, report: diskOf('1a:9', { ensembleId }) }
 }
 
-function server(mode: string, isApache = false): Server {
+function server(mode: string, isApache = false): ServerWithoutReport {
   return { id: 2, address: 'zk2:2181', mode, isApache }
 }
 
@@ -24,7 +37,8 @@ test('the advice to give up a member covers its voters, too', () => {
 test('a plan promises nothing about a member that was not reached', () => {
   const losses = lossesOf(ONE, [ONE, disk(2, 'not reached'), disk(3, 'serves')], [1, 4, 4])
   assert.match(losses.join('\n'), /^Member 2 was not .*lost\.\n.*3 loses nothing\.\n.*4 is unk.*$/)
-  const plan = (disks: readonly MemberDisk[]): string => votersText([1], [1, 2], [1], disks).join()
+  const plan = (disks: readonly ReportedDisk[]): string =>
+    votersText([1], [1, 2], [1], disks).join()
   assert.match(plan([ONE]), /Apache ZooKeeper runs on member 2.*--voters 1,2/)
   assert.doesNotMatch(plan([ONE, disk(2, 'no leader')]), /Apache/)
 })
@@ -34,7 +48,8 @@ test('the way back to a folder names the voters', () => {
 })
 
 test('a server without a disk report may be a second ensemble', () => {
-  const beside = (other: Server): string => splitOf({ disks: [ONE], servers: [other] }) ?? ''
+  const beside = (other: ServerWithoutReport): string =>
+    splitOf({ disks: [ONE], servers: [other] }) ?? ''
   assert.match(beside(server('standalone')), /zk2:2181 runs standalone/)
   assert.match(beside(server('leader', true)), /each lead/)
   assert.equal(beside(server('follower', true)), '')
@@ -42,7 +57,7 @@ test('a server without a disk report may be a second ensemble', () => {
 })
 
 test('a decision is complete when the losing side follows', () => {
-  const sides = (other: MemberDisk): Sides => ({ disks: [ONE, other], servers: [] })
+  const sides = (other: ReportedDisk): Sides => ({ disks: [ONE, other], servers: [] })
   const before = sides(disk(2, 'leads', 0xcdn))
   assert.equal(remainderOf(ONE, before, before)?.isSplit, true)
   assert.match(remainderOf(ONE, before, before)?.text ?? '', /Stop member 2 now.*zoo\.cfg/)
@@ -60,7 +75,7 @@ test('the suggested voters include the side of the chosen member, but no plain o
 })
 
 test('two leaders or two histories are a split, but only among members that serve', () => {
-  const cases: [MemberDisk[], Server[], RegExp][] = [
+  const cases: [ReportedDisk[], ServerWithoutReport[], RegExp][] = [
     [[ONE, disk(2, 'leads'), disk(3, 'serves')], [], /each lead/],
     [[ONE, disk(2, 'serves', 0xcdn)], [], /with different leaders/],
     [[ONE, disk(2, 'waits for you', 0xcdn)], [], /^$/],

@@ -8,10 +8,10 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { named } from '../../node/zab/disks/disk-text.ts'
 import { isForeign } from '../../node/zab/disks/ensemble-id.ts'
 import { standaloneText, twoLeadersText } from '../status.ts'
-import { isServing, type MemberDisk } from './recovery-text.ts'
+import { isServing, type ReportedDisk } from './recovery-text.ts'
 
 /** A server that is running but reports no disk. */
-export interface Server {
+export interface ServerWithoutReport {
   /** Undefined if only its address is known. */
   readonly id: PeerId | undefined
   readonly address: string
@@ -21,8 +21,8 @@ export interface Server {
 }
 
 export interface Sides {
-  readonly disks: readonly MemberDisk[]
-  readonly servers: readonly Server[]
+  readonly disks: readonly ReportedDisk[]
+  readonly servers: readonly ServerWithoutReport[]
 }
 
 const PAGE = '(docs/troubleshooting/split-brain.md)'
@@ -41,15 +41,15 @@ export function splitOf(sides: Sides): string | undefined {
   return `The members are split into two ensembles, with different leaders ${PAGE}.`
 }
 
-function servesApart(own: MemberDisk, other: MemberDisk): boolean {
+function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
   if (own.member === other.member || !isServing(other)) return false
   const bothLead = own.state === 'leads' && other.state === 'leads'
   return bothLead || isForeign(own.report.ensembleId, other.report.ensembleId)
 }
 
 /** The names of the servers that serve, but not in the same ensemble as `own`. */
-function rivalsOf(own: MemberDisk, { disks, servers }: Sides): readonly string[] {
-  const isRival = ({ id, isApache, mode }: Server): boolean => {
+function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
+  const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
     // One of our leaders without an id may be `own` at another address.
     const isOther = id !== undefined || isApache
     return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
@@ -72,7 +72,11 @@ export interface Remainder {
  * Returns what is left to do after a recovery, or undefined if `zk` sees nothing. `chosen` is the
  * chosen member's disk in `before`.
  */
-export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Remainder | undefined {
+export function remainderOf(
+  chosen: ReportedDisk,
+  before: Sides,
+  now: Sides,
+): Remainder | undefined {
   const own = now.disks.find(({ member }) => member === chosen.member)
   const rivals = own === undefined ? [] : rivalsOf(own, now)
   const remedy = 'Check the network, and that the zoo.cfg of each member lists all members.'
@@ -101,8 +105,8 @@ export function remainderOf(chosen: MemberDisk, before: Sides, now: Sides): Rema
  * its whole side.
  */
 export function votersWith(
-  chosen: MemberDisk,
-  disks: readonly MemberDisk[],
+  chosen: ReportedDisk,
+  disks: readonly ReportedDisk[],
   voters: readonly PeerId[],
 ): readonly PeerId[] {
   const side = disks
@@ -115,7 +119,7 @@ export function votersWith(
 }
 
 /** Tells the user what to do if the chosen member reports no disk. */
-export function noDiskAdvice(member: PeerId, servers: readonly Server[]): string {
+export function noDiskAdvice(member: PeerId, servers: readonly ServerWithoutReport[]): string {
   const server = servers.find(({ id }) => id === member)
   if (server?.isApache === true) {
     return (

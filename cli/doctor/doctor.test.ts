@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { judge, type MemberAnswer, UNLOCATED } from '../status.ts'
+import { judge, type MemberReplies, UNLOCATED } from '../status.ts'
 import {
   checkBalance,
   checkCertificate,
@@ -214,7 +214,7 @@ test('no quorum and a split are problems', () => {
   assert.match(brief(checkEnsemble({ ...sound, split: 'Split' }).findings), /^problem: Split/)
 })
 
-const voter = (id: number, more: Partial<MemberAnswer> = {}): MemberAnswer => ({
+const voter = (id: number, more: Partial<MemberReplies> = {}): MemberReplies => ({
   ...SERVING,
   id,
   srvr: 'Mode: follower\n',
@@ -225,7 +225,7 @@ const kindsOf = (findings: readonly Finding[]) =>
 
 test('the state of one member is a problem only if writes or data are at risk', () => {
   const disk = { admin: '', setAside: [], trouble: undefined }
-  const cases: [others: number, Partial<MemberAnswer>, string][] = [
+  const cases: [others: number, Partial<MemberReplies>, string][] = [
     [2, {}, ''],
     [1, {}, 'warning quorum'],
     [4, { srvr: '' }, 'warning quorum'],

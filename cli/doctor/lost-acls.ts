@@ -7,7 +7,7 @@ import {
   lostAclsText,
   lostZnodesText,
 } from '../../lib/wire/lost-acl.ts'
-import type { Listing } from '../survey.ts'
+import type { SurveyedZnode } from '../survey.ts'
 import type { Finding } from './report.ts'
 
 /** `reported`: the field `lost_acls` in a member's outlook, which needs no login. */
@@ -23,7 +23,7 @@ export class LostAclCheck {
   readonly #lost = { count: 0, paths: [] as string[] }
   #hasEmptyList = false
 
-  znode({ acl, path }: Pick<Listing, 'acl' | 'path'>): void {
+  znode({ acl, path }: Pick<SurveyedZnode, 'acl' | 'path'>): void {
     if (!isLostAcl(acl)) return
     this.#hasEmptyList ||= acl.length === 0
     if (this.#lost.count++ < LOST_NAMED_MAX) this.#lost.paths.push(path)

@@ -16,7 +16,7 @@ import { checkRoot } from '../doctor/root.ts'
 import { checkQuotas, checkTree, unlessDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
 import { UNFINISHED, unfinishedParent } from '../transfer-plan.ts'
-import { type Past, type UndoOptions, undo } from '../undo.ts'
+import { type PastSubtree, type UndoOptions, undo } from '../undo.ts'
 import { main } from './main.ts'
 import { Terminal } from './terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from './testing/run.ts'
@@ -516,7 +516,7 @@ async function undone(
   {
     confirm = async () => {},
     ...more
-  }: Partial<Past & UndoOptions & { confirm: (question: string) => Promise<void> }> = {},
+  }: Partial<PastSubtree & UndoOptions & { confirm: (question: string) => Promise<void> }> = {},
 ): Promise<string> {
   const all = Object.entries(znodes).map(([path, each]) => ({
     path,

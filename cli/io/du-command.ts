@@ -5,7 +5,7 @@ import type { CommandArgs, Result } from '../command.ts'
 import { measure, usageText } from '../du.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOf, integerOf } from '../given.ts'
-import { type Survey, serverSurvey, treeSurvey } from '../survey.ts'
+import { type SubtreeSurvey, serverSurvey, treeSurvey } from '../survey.ts'
 import type { ToolWorld } from './tool.ts'
 
 const ROWS = '10'
@@ -36,7 +36,7 @@ async function surveySnapshot(
   fileOrFolder: string,
   top: string,
   { terminal }: ToolWorld,
-): Promise<{ readonly survey: Survey; readonly isWhole: boolean }> {
+): Promise<{ readonly survey: SubtreeSurvey; readonly isWhole: boolean }> {
   const { readNewest } = await import('./disk/snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database

@@ -2,18 +2,18 @@
 import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises'
 import { shownName } from '../../lib/base/shown.ts'
 
-export interface Streams {
+export interface StandardStreams {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean }
   readonly output: NodeJS.WritableStream & { readonly isTTY?: boolean }
 }
 
-export function isTerminal({ input, output }: Streams): boolean {
+export function isTerminal({ input, output }: StandardStreams): boolean {
   return input.isTTY === true && output.isTTY === true
 }
 
 export class Keyboard {
   readonly #lines: Interface
-  readonly #output: Streams['output'] | undefined
+  readonly #output: StandardStreams['output'] | undefined
   /** Lines that arrived while a command was running. */
   #waiting: string[] = []
   #wake: () => void = () => {}
@@ -22,7 +22,7 @@ export class Keyboard {
 
   /** `onInterrupt` is called for Ctrl-C. It returns false if there is nothing to stop. */
   constructor(
-    streams: Streams,
+    streams: StandardStreams,
     onInterrupt: () => boolean,
     options: Pick<ReadLineOptions, 'completer' | 'history' | 'historySize'> = {},
   ) {

@@ -1,13 +1,13 @@
 /** `du` and `deleteall` on trees of extreme shapes, against the member's own count of its memory. */
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { ChildList } from '../../client/child-list.ts'
+import { ChildNameReader } from '../../client/child-list.ts'
 import { connect, OPEN, op, type WriteOp, type ZkClient } from '../../client/io/index.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
 import { batchesOf } from '../../client/subtree/requests.ts'
 import { askPlainWord } from '../../lib/base/io/ask.ts'
 import { type Server, startServer } from '../../test/interop/harness/server.ts'
-import type { Usage } from '../du.ts'
+import type { SubtreeUsage } from '../du.ts'
 import { typed } from './testing/run.ts'
 
 let server: Server
@@ -56,7 +56,7 @@ for (const [top, [count, create]] of Object.entries(SHAPES)) {
     await fill(top, count, create)
     const bytes = (await usedBytes()) - emptyBytes
     const { out, err } = await typed(server.connectString, ['du --json /'])
-    const [{ path, znodes, memory } = assert.fail(err)] = (JSON.parse(out) as Usage).subtrees
+    const [{ path, znodes, memory } = assert.fail(err)] = (JSON.parse(out) as SubtreeUsage).subtrees
     assert.deepEqual([path, znodes], [top, count + 1])
     assert.ok(Math.abs(memory / bytes - 1) < 0.03, `${memory} of ${bytes}`)
     const removal = await typed(server.connectString, [`deleteall --json ${top}`])
@@ -68,7 +68,7 @@ for (const [top, [count, create]] of Object.entries(SHAPES)) {
 void test('a long list is held in parts, which have each name once while others are added', async () => {
   await fill('/parts', 2000, i => op.create(`/parts/${'n'.repeat(300)}${i}`))
   const { children } = await zk.getChildren('/parts')
-  const list = await ChildList.open(zk, '/parts')
+  const list = await ChildNameReader.open(zk, '/parts')
   const names: string[] = []
   while (list.hasMore) {
     await zk.create('/parts/added-', null, { sequential: true })

@@ -7,7 +7,7 @@ import { detailText, listText } from '../help.ts'
 import { asksForHelp, hasOption, parseWords } from './arguments.ts'
 import { FORMS, PROGRAM } from './catalog.ts'
 import { historyPath } from './history-file.ts'
-import { isTerminal, Keyboard, type Streams } from './keyboard.ts'
+import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
 import { runProgram } from './program.ts'
 import { Session } from './session.ts'
 import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
@@ -83,7 +83,7 @@ async function run(
 async function runCommand(
   session: Session,
   command: readonly string[],
-  streams: Streams,
+  streams: StandardStreams,
 ): Promise<number> {
   session.confirm = async (question, signal) => {
     if (!isTerminal(streams)) return true

@@ -8,7 +8,7 @@ import type { Terminal } from './terminal.ts'
 const LAST_WORDS_MS = 2000
 const WARNINGS_MAX = 20
 
-export class Run {
+export class CommandRun {
   /** A terminal that throws instead of printing a result once the command has been stopped. */
   readonly terminal: Terminal
   /** The znodes that a walk has left out. */

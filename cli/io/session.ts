@@ -21,7 +21,7 @@ import { asksForHelp, hasOption, parseCommand } from './arguments.ts'
 import { PAST_TOOLS } from './backups/backup-tools.ts'
 import { COMMAND_NAMES, FORMS, formsOf, LOCAL, type LocalName, PROGRAM } from './catalog.ts'
 import { openText, readBytes, writeNew } from './files.ts'
-import { Run } from './run.ts'
+import { CommandRun } from './run.ts'
 import type { Settings } from './settings.ts'
 import { dateText, type Terminal } from './terminal.ts'
 import { TOOLS } from './tools.ts'
@@ -72,7 +72,7 @@ export class Session {
   #printsWatches = true
   #here: string | undefined
   #before = '/'
-  #running: Run | undefined
+  #running: CommandRun | undefined
   /** Set while a user types commands, one after the other. */
   isShell = false
   /** Called after a message was printed while the user types. */
@@ -143,7 +143,7 @@ export class Session {
   /** Runs a command and returns its exit code. It never rejects. */
   async execute([name = '', ...words]: readonly string[]): Promise<number> {
     const { terminal, isJson, isClassic } = this.#options
-    const run = new Run(terminal)
+    const run = new CommandRun(terminal)
     this.#running = run
     try {
       const result = await run.result(this.#run(name, words, run))
@@ -181,7 +181,7 @@ export class Session {
   async #run(
     name: string,
     words: readonly string[],
-    run: Run,
+    run: CommandRun,
   ): Promise<Result & { wantsJson: boolean }> {
     const { terminal } = run
     if (asksForHelp(words) && COMMAND_NAMES.includes(name)) {
@@ -239,14 +239,14 @@ export class Session {
     }
   }
 
-  async #client({ signal }: Run): Promise<ZkClient> {
+  async #client({ signal }: CommandRun): Promise<ZkClient> {
     if (this.#zk === undefined) await this.connect(this.#server, signal)
     const { zk } = this
     if (zk !== undefined && !zk.isOver) return zk
     throw new CommandError('Not connected', '`connect` begins a new session')
   }
 
-  async #changeHere(word: string, run: Run): Promise<Result> {
+  async #changeHere(word: string, run: CommandRun): Promise<Result> {
     const here = this.#here ?? '/'
     const path = word === '-' ? this.#before : resolvePath(here, word.replace(/(?<=.)\/$/, ''))
     const isFound = await isThere(await this.#client(run), path)
@@ -257,7 +257,7 @@ export class Session {
     return { json: { path } }
   }
 
-  async #runLocal(name: LocalName, [word]: readonly string[], run: Run): Promise<Result> {
+  async #runLocal(name: LocalName, [word]: readonly string[], run: CommandRun): Promise<Result> {
     switch (name) {
       case 'cd':
         return await this.#changeHere(word ?? '/', run)
@@ -290,7 +290,7 @@ export class Session {
     }
   }
 
-  #asker({ signal, terminal }: Run): World['confirm'] {
+  #asker({ signal, terminal }: CommandRun): World['confirm'] {
     return async question => {
       terminal.endProgress()
       const isConfirmed = await this.confirm(question, signal)
@@ -299,7 +299,7 @@ export class Session {
     }
   }
 
-  #world(zk: ZkClient, run: Run, opened: Opened[]): World {
+  #world(zk: ZkClient, run: CommandRun, opened: Opened[]): World {
     const { settings, isClassic } = this.#options
     const { terminal, signal } = run
     const checked = (path: string): string => {
@@ -344,7 +344,7 @@ export class Session {
     }
   }
 
-  async #open(addresses: string, { signal }: Run, opened: Opened[]): Promise<ZkClient> {
+  async #open(addresses: string, { signal }: CommandRun, opened: Opened[]): Promise<ZkClient> {
     const other = await connect(addresses, { ...this.#options.settings.options, signal })
     opened.push(other)
     return other

@@ -9,9 +9,9 @@ import { after, test } from 'node:test'
 import { parseWords } from './arguments.ts'
 import { openText, readBytes } from './files.ts'
 import { HISTORY_MAX, historyPath, readHistory, saveLine } from './history-file.ts'
-import { Run } from './run.ts'
+import { CommandRun } from './run.ts'
 import { START_OPTIONS, settingsOf } from './settings.ts'
-import { dateText, type Stream, Terminal } from './terminal.ts'
+import { dateText, type OutputStream, Terminal } from './terminal.ts'
 
 type Environment = Readonly<Record<string, string>>
 
@@ -140,7 +140,7 @@ test('a value gets a newline only where the output is read by lines', async () =
   await using empty = await open(join(folder, 'empty'), 'w')
   await using log = await open(join(folder, 'log'), 'w')
   await log.write('earlier')
-  const cases: [value: string, Partial<Stream>, isAlone: boolean, printed: string][] = [
+  const cases: [value: string, Partial<OutputStream>, isAlone: boolean, printed: string][] = [
     ['a', {}, true, 'a\n'],
     ['a', { fd: empty.fd }, true, 'a'],
     ['a', { fd: empty.fd }, false, 'a\n'],
@@ -151,7 +151,10 @@ test('a value gets a newline only where the output is read by lines', async () =
   ]
   for (const [value, kind, isAlone, expected] of cases) {
     let out = ''
-    const stream: Stream = { ...kind, write: text => (out += Buffer.from(text).toString('latin1')) }
+    const stream: OutputStream = {
+      ...kind,
+      write: text => (out += Buffer.from(text).toString('latin1')),
+    }
     new Terminal(stream, stream).printValue(
       value,
       { bytes: Buffer.from(value, 'latin1'), isExact: false },
@@ -175,7 +178,7 @@ test('a stopped walk cannot go on, and has a moment to say how far it came', asy
     [1000, /half done/],
     [5000, /Stopped/],
   ] as const) {
-    const run = new Run(new Terminal(silent, silent))
+    const run = new CommandRun(new Terminal(silent, silent))
     const work = Promise.withResolvers()
     const result = run.result(work.promise)
     run.progress('deleting', 1, 3)

@@ -6,7 +6,7 @@ import { integerOf } from '../given.ts'
 import { wordsOf } from '../words.ts'
 import { completions } from './completion.ts'
 import { HISTORY_MAX, readHistory, saveLine } from './history-file.ts'
-import { isTerminal, Keyboard, type Streams } from './keyboard.ts'
+import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
 import type { Session } from './session.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -20,7 +20,7 @@ const SHOWN = 10
 export async function runShell(
   session: Session,
   terminal: Terminal,
-  streams: Streams,
+  streams: StandardStreams,
   historyFile?: string,
 ): Promise<number> {
   const isUser = isTerminal(streams)

@@ -43,7 +43,7 @@ export function shortDateText(wallMs: number): string {
   return `${SHORT.format(date).replace('\u202f', ' ')} ${zoneOf(date)}`
 }
 
-export interface Stream {
+export interface OutputStream {
   readonly isTTY?: boolean
   readonly columns?: number
   readonly fd?: number
@@ -51,13 +51,13 @@ export interface Stream {
 }
 
 export class Terminal {
-  readonly #out: Stream
-  readonly #err: Stream
+  readonly #out: OutputStream
+  readonly #err: OutputStream
   readonly #signal: AbortSignal | undefined
   #drawnMs = 0
   #isDrawn = false
 
-  constructor(out: Stream, err: Stream, signal?: AbortSignal) {
+  constructor(out: OutputStream, err: OutputStream, signal?: AbortSignal) {
     this.#out = out
     this.#err = err
     this.#signal = signal
@@ -135,12 +135,12 @@ export class Terminal {
   }
 }
 
-function isEmptyFile({ fd }: Stream): boolean {
+function isEmptyFile({ fd }: OutputStream): boolean {
   const stat = fd === undefined ? undefined : fstatSync(fd)
   return stat?.isFile() === true && stat.size === 0
 }
 
 /** If the output is not a terminal, programs get the text unchanged. */
-function write(to: Stream, text: string): void {
+function write(to: OutputStream, text: string): void {
   to.write(to.isTTY === true ? shownText(text) : text)
 }

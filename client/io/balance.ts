@@ -7,7 +7,7 @@ import { type HostPort, isAnyHost, parseMembership } from '../../lib/wire/config
 import type { ZkClient } from '../client.ts'
 import type { Driver } from '../driver.ts'
 import type { Server } from '../strategy.ts'
-import type { Choice } from './choice.ts'
+import type { ServerChoice } from './choice.ts'
 import { probe } from './sockets.ts'
 import type { SocketTransport } from './transport.ts'
 
@@ -19,7 +19,7 @@ const BACK_OFF_MAX = 32
 export class Balance {
   readonly #driver: Driver
   readonly #transport: SocketTransport
-  readonly #choice: Choice
+  readonly #choice: ServerChoice
   readonly #everyMs: number
   #backOff = 1
   #alarm: NodeJS.Timeout | undefined = undefined
@@ -28,7 +28,7 @@ export class Balance {
    * `everyMs` is the interval between checks, varied at random by up to half. 0 turns the checks
    * off.
    */
-  constructor(driver: Driver, transport: SocketTransport, choice: Choice, everyMs: number) {
+  constructor(driver: Driver, transport: SocketTransport, choice: ServerChoice, everyMs: number) {
     this.#driver = driver
     this.#transport = transport
     this.#choice = choice

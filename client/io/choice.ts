@@ -11,7 +11,7 @@ import { probe, type TlsOptions } from './sockets.ts'
  */
 const WAIT_MIN_MS = 250
 
-export class Choice {
+export class ServerChoice {
   readonly strategy: Strategy
   /** Returns the TLS options of the next connection. Throws if they are not available. */
   readonly tls: () => TlsOptions | undefined

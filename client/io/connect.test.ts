@@ -22,7 +22,7 @@ import { Driver } from '../driver.ts'
 import { oldQuestions } from '../migration/io/questions.ts'
 import { STRATEGIES, type Strategy } from '../strategy.ts'
 import { Balance, serversOf } from './balance.ts'
-import { Choice } from './choice.ts'
+import { ServerChoice } from './choice.ts'
 import { type ConnectOptions, connect } from './index.ts'
 import { SYSTEM } from './ports.ts'
 import { askWord } from './sockets.ts'
@@ -103,7 +103,12 @@ void test('the servers of a configuration', () => {
 
 void test('a client returns to the given servers if those of the configuration fail', async () => {
   const at = (port: number) => [{ host: '127.0.0.1', port }]
-  const choice = new Choice(at(1), { choose: all => all }, { turn: 0, seed: 0 }, () => undefined)
+  const choice = new ServerChoice(
+    at(1),
+    { choose: all => all },
+    { turn: 0, seed: 0 },
+    () => undefined,
+  )
   choice.found(at(2))
   for (const port of [2, 1, 2]) {
     assert.equal((await choice.inOrder())[0]?.port, port)
@@ -127,7 +132,7 @@ const IN_ORDER = STRATEGIES['first-reachable']
 /** Servers in these modes. '' closes the connection without an answer. */
 async function serversIn(t: TestContext, modes: readonly string[], strategy: Strategy = IN_ORDER) {
   const places = await Promise.all(modes.map(mode => answering(t, mode && `Mode: ${mode}\n`)))
-  const choice = new Choice(places, strategy, { turn: 0, seed: 1 }, () => undefined)
+  const choice = new ServerChoice(places, strategy, { turn: 0, seed: 1 }, () => undefined)
   const transport = new SocketTransport(choice)
   /** Returns the index of the server, when the connection has ended. */
   const dial = async () => {

@@ -14,7 +14,7 @@ import type { Credentials } from '../session.ts'
 import { type Choose, STRATEGIES, type Strategy, type StrategyName } from '../strategy.ts'
 import { bytesOf } from '../znodes.ts'
 import { Balance, followConfig } from './balance.ts'
-import { Choice } from './choice.ts'
+import { ServerChoice } from './choice.ts'
 import { type KerberosOptions, ServerTickets } from './kerberos.ts'
 import { SYSTEM } from './ports.ts'
 import type { TlsOptions } from './sockets.ts'
@@ -128,7 +128,12 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   const requestMaxBytes = numberOf('requestMaxBytes', givenBytes, 1)
   const tls = tlsOf(options.tls)
   const seed = randomInt(2 ** 31)
-  const choice = new Choice(servers, strategyOf(options.strategy), { turn: turn++, seed }, tls)
+  const choice = new ServerChoice(
+    servers,
+    strategyOf(options.strategy),
+    { turn: turn++, seed },
+    tls,
+  )
   const transport = new SocketTransport(choice)
   const tickets = ticketsOf(options, transport)
   const driver = new Driver(

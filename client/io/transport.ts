@@ -3,11 +3,11 @@ import type { Socket } from 'node:net'
 import { messageOf } from '../../lib/base/error-message.ts'
 import type { LinkEvents, Transport } from '../driver.ts'
 import type { Server } from '../strategy.ts'
-import type { Choice } from './choice.ts'
+import type { ServerChoice } from './choice.ts'
 import { openSocket } from './sockets.ts'
 
 export class SocketTransport implements Transport {
-  readonly #choice: Choice
+  readonly #choice: ServerChoice
   /** Servers not tried yet since the last connection, or since all were tried. */
   #left: readonly Server[] = []
   /** The server dialed last. After its loss, the others are tried first. */
@@ -23,7 +23,7 @@ export class SocketTransport implements Transport {
    */
   readonly #failures = new Map<string, string>()
 
-  constructor(choice: Choice) {
+  constructor(choice: ServerChoice) {
     this.#choice = choice
   }
 

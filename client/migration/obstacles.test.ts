@@ -3,9 +3,9 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import { ACCEPTABLE, findObstacles, freeFirstId, type Target } from './obstacles.ts'
+import { ACCEPTABLE, findObstacles, freeFirstId, type TargetCluster } from './obstacles.ts'
 import type { OldSettings, OldState } from './old-ensemble.ts'
-import { placeOf, placesIn, surveyOld } from './survey.ts'
+import { clientAddressOf, placesIn, surveyOld } from './survey.ts'
 
 const lines = (...ids: readonly number[]): string =>
   ids.map(id => `server.${id}=zk${id}:2888:3888;2181\n`).join('')
@@ -17,7 +17,7 @@ interface Case {
   readonly longestMs?: number
   readonly settings?: OldSettings
   readonly keys?: Readonly<Record<string, string>>
-  readonly target?: Partial<Target>
+  readonly target?: Partial<TargetCluster>
 }
 
 async function namesOf(given: Case): Promise<readonly string[]> {
@@ -151,7 +151,7 @@ test('the manual explains every obstacle', () => {
 test('a member is asked at its client address, but with TLS at the port that the user named', () => {
   const { members } = parseMembership('server.1=a:1:2;public:3\nserver.2=b:1:2;0.0.0.0:4', true)
   const places = (hasTls: boolean) =>
-    members.map(member => placeOf(member, { named: placesIn('x:5,b:6'), hasTls }))
+    members.map(member => clientAddressOf(member, { named: placesIn('x:5,b:6'), hasTls }))
   deepEqual(places(false), placesIn('public:3,b:4'))
   deepEqual(places(true), placesIn('public:5,b:6'))
 })

@@ -59,7 +59,7 @@ export type ObstacleName =
   | 'TwoEnsembles'
 
 /** The new cluster, which takes over from the old ensemble. */
-export interface Target {
+export interface TargetCluster {
   readonly voters: number
   readonly firstId: number
   /** Keys of zoo.cfg and system properties, as in `OldSettings`. */
@@ -98,7 +98,7 @@ function isInBlock(id: number, firstId: number): boolean {
   return id >= firstId && id < firstId + VOTERS_MAX
 }
 
-export function findObstacles(old: OldEnsemble, target: Target): readonly Obstacle[] {
+export function findObstacles(old: OldEnsemble, target: TargetCluster): readonly Obstacle[] {
   const first = ensembleObstacle(old)
   if (first !== undefined) return [first]
   const checks = [ofMembers, ofReconfig, ofTimes, ofAccess, ofSecurity, ofSettings]
@@ -152,7 +152,7 @@ function ensembleObstacle({
 
 type Found = Generator<Obstacle>
 
-function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: Target): Found {
+function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetCluster): Found {
   const members = servers.flatMap(({ member }) => member ?? [])
   const local = members.filter(({ addresses }) =>
     addresses.some(({ host }) => isAnyHost(host) || isLoopback(host)),
@@ -233,7 +233,7 @@ function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found
 /** The default of maxSessionTimeout, in ticks. */
 const SESSION_TICKS = 20
 
-function* ofTimes({ servers, settings }: OldEnsemble, { keys }: Target): Found {
+function* ofTimes({ servers, settings }: OldEnsemble, { keys }: TargetCluster): Found {
   const longestMs = Math.max(0, ...servers.map(({ session }) => session?.maxSessionTimeoutMs ?? 0))
   if (longestMs === 0 || settings === undefined) return
   const tickMs = Number(keys.get('tickTime') ?? DEFAULT_TIMES.tickTime)
@@ -293,7 +293,10 @@ function* ofAccess({ settings }: OldEnsemble): Found {
   }
 }
 
-function* ofSecurity({ settings: { keys, hasAllKeys } = {} }: OldEnsemble, target: Target): Found {
+function* ofSecurity(
+  { settings: { keys, hasAllKeys } = {} }: OldEnsemble,
+  target: TargetCluster,
+): Found {
   if (keys === undefined) return
   const isOn = (key: string): boolean => keys.get(key) === 'true'
   const hasMemberTls = hasAllKeys ? isOn('sslQuorum') : keys.has('ssl.quorum.keyStore.location')
@@ -356,7 +359,10 @@ const ALIKE: Readonly<Record<string, string>> = {
   'DigestAuthenticationProvider.digestAlg': 'SHA1',
 }
 
-function* ofSettings({ settings: { keys, hasAllKeys } = {} }: OldEnsemble, target: Target): Found {
+function* ofSettings(
+  { settings: { keys, hasAllKeys } = {} }: OldEnsemble,
+  target: TargetCluster,
+): Found {
   if (keys === undefined) return
   const plugIns = [...keys].filter(([key, name]) => PLUG_IN.test(key) && !BUILT_IN.test(name))
   if (plugIns.length > 0) {

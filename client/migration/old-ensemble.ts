@@ -38,7 +38,7 @@ export interface OldSettings {
   readonly hasAllKeys?: boolean | undefined
 }
 
-export interface Failure {
+export interface QueryFailure {
   readonly failure: string
 }
 
@@ -47,8 +47,8 @@ export interface Failure {
  * never reject.
  */
 export interface OldQuestions {
-  state(place: HostPort): Promise<OldState | Failure>
-  session(place: HostPort): Promise<OldSession | Failure>
+  state(place: HostPort): Promise<OldState | QueryFailure>
+  session(place: HostPort): Promise<OldSession | QueryFailure>
   settings(place: HostPort, adminPort: number): Promise<OldSettings>
 }
 

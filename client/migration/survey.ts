@@ -14,7 +14,7 @@ export function placesIn(servers: string): readonly HostPort[] {
   return servers.split(',').flatMap(server => parseHostPort(server) ?? [])
 }
 
-export interface Survey {
+export interface OldEnsembleSurvey {
   /** The servers that the user has named. */
   readonly named: readonly HostPort[]
   /**
@@ -29,9 +29,9 @@ export interface Survey {
 }
 
 /** Where clients reach a member. */
-export function placeOf(
+export function clientAddressOf(
   { addresses, clientAddress }: Member,
-  { named, hasTls }: Pick<Survey, 'named' | 'hasTls'>,
+  { named, hasTls }: Pick<OldEnsembleSurvey, 'named' | 'hasTls'>,
 ): HostPort {
   const isListed = clientAddress !== undefined && !isAnyHost(clientAddress.host)
   const host = isListed ? clientAddress.host : (addresses[0]?.host ?? '')
@@ -40,7 +40,10 @@ export function placeOf(
 }
 
 /** Asks all old members. */
-export async function surveyOld(ask: OldQuestions, survey: Survey): Promise<OldEnsemble> {
+export async function surveyOld(
+  ask: OldQuestions,
+  survey: OldEnsembleSurvey,
+): Promise<OldEnsemble> {
   const { named, known, isOld = () => true, adminPort } = survey
   const first = known ? [] : await Promise.all(named.map(place => askServer(ask, place, undefined)))
   // A standalone server that was started on an ensemble's data still lists that ensemble's members.
@@ -51,7 +54,7 @@ export async function surveyOld(ask: OldQuestions, survey: Survey): Promise<OldE
   if (membership === undefined) return { membership, servers: first }
   const asked = await Promise.all(
     membership.members.filter(isOld).map(member => {
-      const place = placeOf(member, survey)
+      const place = clientAddressOf(member, survey)
       // A wildcard address would connect to our own machine.
       if (!isAnyHost(place.host)) return askServer(ask, place, member)
       return Promise.resolve({ ...UNASKED, place, member, failure: 'this is no address' })

@@ -13,7 +13,7 @@ import {
   signalOf,
   type Waiting,
 } from './steps.ts'
-import { Witness } from './witness.ts'
+import { WriteWitness } from './witness.ts'
 
 const BYTES = 8
 
@@ -32,7 +32,7 @@ export class Counter {
   readonly #zk: ZkClient
   readonly #path: string
   readonly #options: RecipeOptions
-  readonly #witness: Witness
+  readonly #witness: WriteWitness
   /** The state after the last change by this client, if no other client was seen to change it. */
   #known: State | undefined = undefined
 
@@ -41,7 +41,7 @@ export class Counter {
     this.#zk = zk
     this.#path = path
     this.#options = options
-    this.#witness = new Witness(zk, path, options)
+    this.#witness = new WriteWitness(zk, path, options)
   }
 
   /**

@@ -7,12 +7,12 @@ import { hasCode, orAbort, persist, restore, unless } from '../persist.ts'
 import { bytesOf, type Data } from '../znodes.ts'
 import {
   AbortController,
+  awaitRemoval,
   checkRecipe,
   inContainer,
   type RecipeOptions,
   untilEvent,
   type Waiting,
-  whileReached,
 } from './steps.ts'
 
 /**
@@ -84,7 +84,7 @@ export class Ephemeral {
   /** Deletes the znode, and stops creating it again. */
   async close(): Promise<void> {
     this.#closing.abort()
-    await whileReached(this.#zk, this.ended).catch((error: unknown) => {
+    await awaitRemoval(this.#zk, this.ended).catch((error: unknown) => {
       // If no znode was ever created, nothing is left behind and the error doesn't matter.
       if (this.#owner !== undefined) throw error
     })

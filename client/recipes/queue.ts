@@ -15,7 +15,7 @@ import {
   untilEvent,
   type Waiting,
 } from './steps.ts'
-import { Witness } from './witness.ts'
+import { WriteWitness } from './witness.ts'
 
 const NAME = 'qn-'
 
@@ -27,11 +27,11 @@ export class Queue {
   readonly #zk: ZkClient
   readonly #path: string
   readonly #options: RecipeOptions
-  readonly #offers: Witness
+  readonly #offers: WriteWitness
   /**
    * Removals have their own witness, because an offer to a full tree waits until items are removed.
    */
-  readonly #removals: Witness
+  readonly #removals: WriteWitness
   /**
    * Items of the last listing that were not tried yet. Later items are always behind them, so the
    * queue is not listed for each item.
@@ -43,8 +43,8 @@ export class Queue {
     this.#zk = zk
     this.#path = path
     this.#options = options
-    this.#offers = new Witness(zk, path, options)
-    this.#removals = new Witness(zk, path, options, true)
+    this.#offers = new WriteWitness(zk, path, options)
+    this.#removals = new WriteWitness(zk, path, options, true)
   }
 
   /** Adds an item at the end. If the signal aborts the call, the item was not added. */

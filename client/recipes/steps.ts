@@ -205,7 +205,7 @@ export async function remove(zk: ZkClient, path: string, signal?: Signal): Promi
 
 /** Deletes an ephemeral znode with a unique name. Its session may have ended already. */
 export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
-  await whileReached(zk, remove(zk, path))
+  await awaitRemoval(zk, remove(zk, path))
 }
 
 /**
@@ -213,7 +213,7 @@ export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
  * The removal then continues when a server is back, because servers keep sessions through a
  * restart.
  */
-export async function whileReached(zk: ZkClient, removal: Promise<void>): Promise<void> {
+export async function awaitRemoval(zk: ZkClient, removal: Promise<void>): Promise<void> {
   const over = new AbortController()
   const isCutOff = (): boolean => zk.state !== 'connected' && zk.isInDoubt
   try {

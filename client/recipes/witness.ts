@@ -39,7 +39,7 @@ interface Own {
  * the error of the operation, and with `mayHaveHappened` only if the result cannot be known: the
  * session has ended, or a removal had no witness.
  */
-export type Write = (operation: WriteOp<unknown>) => Promise<boolean>
+export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
 
 /**
  * The witness znodes that no write is using, by their ACL. They are reused because some programs
@@ -48,7 +48,7 @@ export type Write = (operation: WriteOp<unknown>) => Promise<boolean>
  */
 const IDLE = new WeakMap<ZkClient, Map<string, Own[]>>()
 
-export class Witness {
+export class WriteWitness {
   readonly #zk: ZkClient
   readonly #home: string
   readonly #options: RecipeOptions
@@ -77,10 +77,13 @@ export class Witness {
    * Runs `work` when earlier work has ended, so that writes keep the order of the calls. The signal
    * can abort the work only at points where no write can have been applied.
    */
-  async inTurn<T>(work: (write: Write) => Promise<T>, signal: Signal | undefined): Promise<T> {
+  async inTurn<T>(
+    work: (write: WitnessedWrite) => Promise<T>,
+    signal: Signal | undefined,
+  ): Promise<T> {
     const earlier = this.#last
     const retry = new Retry(this.#zk, signal)
-    const write: Write = async operation => {
+    const write: WitnessedWrite = async operation => {
       throwIfAborted(signal)
       let own: Own
       try {

@@ -6,7 +6,7 @@
 import { shownName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
-import { ChildList } from '../child-list.ts'
+import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
@@ -16,7 +16,7 @@ import { type AclEntry, isOpenFor } from '../znodes.ts'
 import type { Walk } from './job.ts'
 import { SubtreeError, UnfinishedError } from './job.ts'
 import { isHidden } from './read.ts'
-import { BATCH_BYTES, batchesOf, failureOf, mapMany, unlessGone } from './requests.ts'
+import { BATCH_BYTES, batchesOf, mapMany, probeWrite, unlessGone } from './requests.ts'
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
@@ -45,7 +45,7 @@ export async function countDeletable({ zk, progress }: Walk, top: string): Promi
       count++
       if (parent.needsTry || found === 'denied') {
         parent.needsTry = false
-        const failure = await failureOf(zk, op.delete(path))
+        const failure = await probeWrite(zk, op.delete(path))
         // A znode that the user may not read can be deleted if it has no children.
         if (failure === 'noAuth' || (failure === 'notEmpty' && found === 'denied')) {
           const error = new ZkError('noAuth', { operation: 'delete', path })
@@ -63,8 +63,8 @@ export async function countDeletable({ zk, progress }: Walk, top: string): Promi
 async function readFamily(
   zk: ZkClient,
   path: string,
-): Promise<{ readonly acl: readonly AclEntry[]; readonly children?: ChildList }> {
-  const children = await ChildList.open(zk, path)
+): Promise<{ readonly acl: readonly AclEntry[]; readonly children?: ChildNameReader }> {
+  const children = await ChildNameReader.open(zk, path)
   return children.listBytes === 0 ? { acl: [] } : { acl: (await zk.getAcl(path)).acl, children }
 }
 
@@ -111,7 +111,7 @@ export async function deleteSubtree(
         enter: async path => {
           return {
             state: null,
-            children: await unless('noAuth', unlessGone(ChildList.open(zk, path))),
+            children: await unless('noAuth', unlessGone(ChildNameReader.open(zk, path))),
           }
         },
         leave: async path => {

@@ -46,7 +46,7 @@ export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined>
  * Tests a write without applying it, and returns why the server would refuse it, if at all. The
  * transaction always fails, because it also deletes one znode twice.
  */
-export async function failureOf(
+export async function probeWrite(
   zk: ZkClient,
   write: WriteOp<unknown>,
 ): Promise<ZkErrorCode | undefined> {

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import {
   imbalanceText,
   type MemberClients,
-  type Progress,
   planRound,
+  type RebalanceProgress,
   spreadOf,
 } from './rebalance.ts'
 import { TestRandom } from './testing/random.ts'
@@ -16,7 +16,7 @@ function membersOf(counts: readonly number[]): readonly MemberClients[] {
 /** `next` is the member to which a client reconnects. Undefined: it does not. */
 function play(start: readonly number[], next: (from: number) => number | undefined) {
   const counts = [...start]
-  let progress: Progress | undefined
+  let progress: RebalanceProgress | undefined
   let closed = 0
   for (;;) {
     const decision = planRound(membersOf(counts), progress)

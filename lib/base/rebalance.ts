@@ -38,7 +38,7 @@ export interface Shed {
 }
 
 /** What the planner needs to know of earlier rounds. The caller stores it. */
-export interface Progress {
+export interface RebalanceProgress {
   readonly rounds: number
   /** The connections of all members before the last round, and how many it was to close. */
   readonly total: number
@@ -69,9 +69,9 @@ export const EXEMPT_TEXT = 'Sessions that own ephemeral znodes are exempt, and a
  * The planner's decision for one round. If it has no `sheds`, the caller only waits and counts
  * again.
  */
-export type Decision =
+export type RebalanceDecision =
   | { readonly outcome: Outcome }
-  | { readonly sheds: readonly Shed[]; readonly progress: Progress }
+  | { readonly sheds: readonly Shed[]; readonly progress: RebalanceProgress }
 
 /** The pause before the next count. Apache's Java client waits up to 2 s before it reconnects. */
 export const ROUND_PAUSE_MS = 3000
@@ -130,7 +130,10 @@ export function spreadOf(members: readonly MemberClients[]): Spread {
  * Plans one round. Call it again after ROUND_PAUSE_MS, with new counts of the same members, until
  * it reports the end.
  */
-export function planRound(members: readonly MemberClients[], before?: Progress): Decision {
+export function planRound(
+  members: readonly MemberClients[],
+  before?: RebalanceProgress,
+): RebalanceDecision {
   const { total, mean, floor } = spreadOf(members)
   if (before !== undefined && total < before.total) {
     const areManyMissing = before.total - total > Math.max(1, before.shed / 2, total * TURNOVER)

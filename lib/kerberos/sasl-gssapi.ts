@@ -59,12 +59,12 @@ abstract class GssapiSide implements SaslSide {
 }
 
 /** The user that a principal maps to, or the reason why it is refused. */
-export type Admission = { readonly user: string } | { readonly reason: string }
+export type PrincipalAdmission = { readonly user: string } | { readonly reason: string }
 
 export class GssapiServer extends GssapiSide {
-  readonly #admit: (principal: string) => Admission
+  readonly #admit: (principal: string) => PrincipalAdmission
 
-  constructor(context: SecurityContext, admit: (principal: string) => Admission) {
+  constructor(context: SecurityContext, admit: (principal: string) => PrincipalAdmission) {
     super(context)
     this.#admit = admit
   }

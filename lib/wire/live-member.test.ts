@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Answer } from './admin-answers.ts'
-import { countsOf, memberOf, silentMember } from './live-member.ts'
+import { countsOf, liveMemberOf, silentMember } from './live-member.ts'
 
 const KNOWN = { id: 2, isVoter: true, address: 'b:2181', admin: 'http://b:8080' }
 const ZAB: Answer = { myid: 2, last_zxid: '0x500000007', zab_epoch: 5 }
@@ -33,14 +33,14 @@ test('both formats of monitor give the same state, with rates since the previous
   const before = { atMs: 1000, reads: 100, writes: 60, flushes: 0, flushesMs: 0 }
   for (const monitor of [DEFAULT, PROMETHEUS]) {
     const answers = { monitor, zabState: ZAB, disk: DISK }
-    const state = memberOf(KNOWN, answers, before, countsOf(monitor, 3000))
+    const state = liveMemberOf(KNOWN, answers, before, countsOf(monitor, 3000))
     equal(state.role, 'following')
     deepEqual([state.zxid, state.epoch, state.znodes], ['0x500000007', 5, 9])
     deepEqual(state.latencyMs, { average: 1.5, p99: 8 })
     // The writes were set back in between.
     deepEqual([state.readsPerSecond, state.writesPerSecond], [100, 0])
     deepEqual(state.disk, { freeBytes: 38e9, sizeBytes: 50e9 })
-    equal(memberOf(KNOWN, answers, undefined, countsOf(monitor, 3000)).readsPerSecond, null)
+    equal(liveMemberOf(KNOWN, answers, undefined, countsOf(monitor, 3000)).readsPerSecond, null)
   }
 })
 
@@ -48,7 +48,7 @@ test('an Apache member counts from zero, and does not tell its free disk space',
   const monitor = { server_state: 'leader' }
   const disk = { command: 'disk', error: 'Unknown command: disk' }
   const [before, now] = [countsOf(monitor, 0), countsOf({ ...monitor, cnt_readlatency: 8 }, 2000)]
-  const state = memberOf(KNOWN, { monitor, zabState: {}, disk }, before, now)
+  const state = liveMemberOf(KNOWN, { monitor, zabState: {}, disk }, before, now)
   deepEqual([state.role, state.readsPerSecond, state.writesPerSecond], ['leading', 4, 0])
   equal(state.disk.freeBytes, null)
 })
@@ -57,7 +57,7 @@ test('a member without a leader is shown as looking, with the reason and its dis
   const monitor = { error: 'This ZooKeeper instance is not currently serving requests' }
   equal(countsOf(monitor, 0), undefined)
   const answers = { monitor, zabState: { refusal: 'its data is newer' }, disk: DISK }
-  deepEqual(memberOf(KNOWN, answers, undefined, undefined), {
+  deepEqual(liveMemberOf(KNOWN, answers, undefined, undefined), {
     ...silentMember(KNOWN, 'looking', 'its data is newer'),
     disk: { freeBytes: 38e9, sizeBytes: 50e9 },
   })
@@ -66,9 +66,9 @@ test('a member without a leader is shown as looking, with the reason and its dis
 test('folders that are set aside are kept, whether or not the member serves', () => {
   const zabState = { set_aside: ['/data/aside'], last_zxid: '0x1d905c000000021' }
   for (const monitor of [DEFAULT, {}]) {
-    const { setAside } = memberOf(KNOWN, { monitor, zabState }, undefined, undefined)
+    const { setAside } = liveMemberOf(KNOWN, { monitor, zabState }, undefined, undefined)
     deepEqual(setAside, ['/data/aside'])
   }
-  const { zxid } = memberOf(KNOWN, { monitor: DEFAULT, zabState }, undefined, undefined)
+  const { zxid } = liveMemberOf(KNOWN, { monitor: DEFAULT, zabState }, undefined, undefined)
   equal(zxid, '0x1d905c000000021')
 })

@@ -22,7 +22,7 @@ export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
 const FLUSH = 'sync_processor_queue_flush_time_ms'
 
 /** Number of requests and flushes up to a point in time. */
-export interface Counts {
+export interface RequestCounts {
   readonly atMs: number
   readonly reads: number
   readonly writes: number
@@ -58,11 +58,11 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
  * Builds the state of a member that has answered. Its request rate is measured between the counts
  * `before` and `now`.
  */
-export function memberOf(
+export function liveMemberOf(
   known: KnownMember,
   { monitor, zabState, disk: volume = {} }: AdminAnswers,
-  before: Counts | undefined,
-  now: Counts | undefined,
+  before: RequestCounts | undefined,
+  now: RequestCounts | undefined,
 ): Member {
   const zab = readZabState(zabState)
   const refusal = zab.refusal ?? null
@@ -107,14 +107,17 @@ export function memberOf(
 }
 
 /** Reads the counters. Returns undefined if the member doesn't serve. */
-export function countsOf(monitor: Answer, atMs: number): Counts | undefined {
+export function countsOf(monitor: Answer, atMs: number): RequestCounts | undefined {
   if (roleOf(monitor) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
   const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
   return { atMs, reads, writes, flushes: countOf(monitor, FLUSH), flushesMs }
 }
 
-function recentFlush(before: Counts | undefined, now: Counts | undefined): { recent?: number } {
+function recentFlush(
+  before: RequestCounts | undefined,
+  now: RequestCounts | undefined,
+): { recent?: number } {
   if (before === undefined || now === undefined || now.flushes <= before.flushes) return {}
   return { recent: (now.flushesMs - before.flushesMs) / (now.flushes - before.flushes) }
 }
@@ -162,8 +165,8 @@ function countOf(monitor: Answer, name: string): number {
 
 function rateOf(
   kind: 'reads' | 'writes',
-  before: Counts | undefined,
-  now: Counts | undefined,
+  before: RequestCounts | undefined,
+  now: RequestCounts | undefined,
 ): number | null {
   if (before === undefined || now === undefined || now.atMs <= before.atMs) return null
   // `srst` resets the counts.

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { shedBody } from '../../lib/base/rebalance.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
 import { tokenOf } from './quorum-commands.ts'
-import { RateLimiter } from './rate-limiter.ts'
+import { IntervalLimiter } from './rate-limiter.ts'
 import { shedConnections } from './shed-command.ts'
 import { FAKE_QUORUM, fakeView } from './testing/view.ts'
 
@@ -68,7 +68,7 @@ test('shed_connections withdraws the member first, and closes nothing for an inv
 })
 
 test('a refused use does not prolong the wait', () => {
-  const limiter = new RateLimiter(100)
+  const limiter = new IntervalLimiter(100)
   deepEqual(
     [0, 99, 100, 150].map(nowMs => limiter.tryUse(nowMs)),
     [true, false, true, false],

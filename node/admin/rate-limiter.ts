@@ -5,7 +5,7 @@
 export const REMOTE_CHANGE_INTERVAL_MS = 1000
 
 /** Allows one use per interval. It limits the HTTP commands that change something. */
-export class RateLimiter {
+export class IntervalLimiter {
   readonly #intervalMs: number
   #nextAtMs = Number.NEGATIVE_INFINITY
 

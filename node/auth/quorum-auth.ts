@@ -5,7 +5,7 @@
  */
 
 import { parsePrincipal } from '../../lib/kerberos/names.ts'
-import { type Admission, TOKEN_MAX_BYTES } from '../../lib/kerberos/sasl-gssapi.ts'
+import { type PrincipalAdmission, TOKEN_MAX_BYTES } from '../../lib/kerberos/sasl-gssapi.ts'
 import type { SaslSide } from '../../lib/wire/digest-md5.ts'
 import { intAt, JuteError, Reader } from '../../lib/wire/reader.ts'
 import {
@@ -62,7 +62,7 @@ export function admitMember(
   principal: string,
   own: string | undefined,
   hosts: readonly string[],
-): Admission {
+): PrincipalAdmission {
   const host = parsePrincipal(principal)?.host?.toLowerCase()
   if (principal === own || hosts.some(each => each.toLowerCase() === host)) {
     return { user: principal }

@@ -2,7 +2,7 @@
 import { memberOf } from '../../lib/wire/config-string.ts'
 import { buildMetricsTls, buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'
-import type { Ensemble } from './ensemble.ts'
+import type { ConfiguredEnsemble } from './ensemble.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
 import type { ParsedSettings } from './keys.ts'
 import type { Findings } from './problems.ts'
@@ -76,7 +76,7 @@ const NO_SERVER_ID = -1
 
 export function buildQuorum(
   read: ParsedSettings,
-  ensemble: Ensemble,
+  ensemble: ConfiguredEnsemble,
   sections: SaslSections,
 ): QuorumConfig {
   const { quorum } = read

@@ -19,7 +19,7 @@ import type { ParsedSettings } from './keys.ts'
 import { type Findings, shown } from './problems.ts'
 import { commentIn, parseProperties } from './properties.ts'
 
-export interface Ensemble {
+export interface ConfiguredEnsemble {
   readonly membership: Membership
   /** A proposed configuration that is newer than `membership`. */
   readonly lastSeen: Membership | undefined
@@ -43,7 +43,7 @@ interface Sources {
 }
 
 /** Reads what the sources contain about the ensemble; mistakes are reported in `findings`. */
-export function readEnsemble(sources: Sources, findings: Findings): Ensemble {
+export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEnsemble {
   const { path: configPath, entries, read } = sources
   const { dynamicConfigPath } = read.quorum
   const { dataDir = '' } = read.basic
@@ -182,7 +182,7 @@ function readServerId(
   dataDir: string,
   readFile: ReadFile,
   findings: Findings,
-): Pick<Ensemble, 'serverId' | 'serverIdProblem'> {
+): Pick<ConfiguredEnsemble, 'serverId' | 'serverIdProblem'> {
   const none = { serverId: undefined, serverIdProblem: undefined }
   if (dataDir === '') return none
   const path = myIdPath(dataDir)

@@ -28,7 +28,7 @@ const FACTORS: Readonly<Record<Unit, number>> = {
  * Reads tables of keys. A malformed value is reported in `findings` and read as the default, so
  * that one pass finds all problems.
  */
-export class Settings {
+export class SettingsReader {
   readonly #given: RawSettings
   readonly #findings: Findings
 

@@ -11,7 +11,7 @@ import {
   votersOf,
 } from '../../lib/wire/config-string.ts'
 import type { Config } from './config.ts'
-import { type Ensemble, myIdPath } from './ensemble.ts'
+import { type ConfiguredEnsemble, myIdPath } from './ensemble.ts'
 import type { ParsedSettings } from './keys.ts'
 import type { Findings } from './problems.ts'
 import type { RawSettings } from './settings.ts'
@@ -19,7 +19,7 @@ import { validateSecurity } from './validate-security.ts'
 
 interface Facts {
   readonly config: Config
-  readonly ensemble: Ensemble
+  readonly ensemble: ConfiguredEnsemble
   readonly read: ParsedSettings
   readonly given: RawSettings
   readonly findings: Findings

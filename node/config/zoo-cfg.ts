@@ -10,7 +10,7 @@ import {
 } from './build.ts'
 import { buildAuth, buildTls } from './build-security.ts'
 import type { Config } from './config.ts'
-import { type Ensemble, type ReadFile, readEnsemble } from './ensemble.ts'
+import { type ConfiguredEnsemble, type ReadFile, readEnsemble } from './ensemble.ts'
 import { gather } from './gather.ts'
 import { JaasFileReader } from './jaas-file.ts'
 import { TABLES } from './keys.ts'
@@ -18,7 +18,7 @@ import { ConfigError, Findings } from './problems.ts'
 import { parseProperties, redactProperties } from './properties.ts'
 import { SaslSections } from './sasl-users.ts'
 import { HIDDEN } from './secret.ts'
-import { judgeUse, Settings } from './settings.ts'
+import { judgeUse, SettingsReader } from './settings.ts'
 import { withoutUnusableTls } from './unusable-tls.ts'
 import { resolveClientAddress, validate } from './validate.ts'
 
@@ -54,7 +54,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
     findings,
   )
   judgeUse(given, findings)
-  const read = new Settings(given, findings).read(TABLES)
+  const read = new SettingsReader(given, findings).read(TABLES)
   const ensemble = readEnsemble({ ...input, entries: file.entries, read }, findings)
   const { features, basic, clientPort } = read
   const { dataDir = '' } = basic
@@ -103,7 +103,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
  * standalone mode is disabled. A recovery may leave one voter beside observers, which Apache
  * refuses.
  */
-function isDistributed({ membership }: Ensemble, standaloneEnabled: boolean): boolean {
+function isDistributed({ membership }: ConfiguredEnsemble, standaloneEnabled: boolean): boolean {
   const voters = votersOf(membership).length
   const isRecovered = membership.members.length > 1 && membership.version !== 0n
   return voters > 1 || (voters === 1 && (!standaloneEnabled || isRecovered))
@@ -117,7 +117,7 @@ function clientAddress(
   portKey: 'clientPort' | 'secureClientPort',
   port: number | undefined,
   host: string | undefined,
-  ensemble: Ensemble,
+  ensemble: ConfiguredEnsemble,
   findings: Findings,
 ): HostPort | undefined {
   const fromKeys = listenAddress(portKey, port, host, findings)

@@ -5,7 +5,7 @@ import { readNotification } from '../../lib/wire/notification.ts'
 import { type PingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { onTouches } from '../pipeline/leader.ts'
-import { Comparison } from '../tree/continuation.ts'
+import { TreeComparison } from '../tree/continuation.ts'
 import type { Database } from '../tree/database.ts'
 import type { LinkId } from '../zab/inputs.ts'
 import { type EnsembleParts, memberOn } from './ensemble-parts.ts'
@@ -17,7 +17,7 @@ export class NetworkInputs implements NetworkEvents {
   readonly #parts: EnsembleParts
   readonly #log: Log
   /** Compares an arriving snapshot with the former tree, if that tree was released for it. */
-  #comparison: Comparison | undefined = undefined
+  #comparison: TreeComparison | undefined = undefined
 
   constructor(parts: EnsembleParts, log: Log) {
     this.#parts = parts
@@ -112,9 +112,9 @@ export class NetworkInputs implements NetworkEvents {
     disk.releaseTreeFor(incoming)
   }
 
-  #compareWith(incoming: Database): Comparison {
+  #compareWith(incoming: Database): TreeComparison {
     const isThorough = this.#parts.peer.describe().hasUnprovenVoters
-    return new Comparison(
+    return new TreeComparison(
       incoming,
       this.#parts.pipeline.database,
       this.#parts.disk.committed,

@@ -11,7 +11,7 @@ import { hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { type DataDirs, listLogs, listSnapshots } from './file-names.ts'
 import { readLogLocation } from './log-location.ts'
 import { INITIALIZE_MARKER, type RecoveryOptions } from './recovery.ts'
-import { newestOf } from './set-aside.ts'
+import { newestZxidOnDisk } from './set-aside.ts'
 import { LOST_LOG_PAGE, StorageError } from './storage-error.ts'
 
 export const RECOVER_MARKER = 'recover'
@@ -41,7 +41,7 @@ export async function findLostLog(
   // Without a record, `dataLogDir` may have been removed together with an upgrade.
   if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
   if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
-  const last = await newestOf(disk, dirs)
+  const last = await newestZxidOnDisk(disk, dirs)
   if (acknowledged > last) {
     const found = hasLogs
       ? `the transaction log ends at ${hex(last)}`

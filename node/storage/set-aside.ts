@@ -42,7 +42,7 @@ export async function setAside(options: RecoveryOptions, reason: string): Promis
   const places = await placesOf(disk, dirs)
   if (places.every(({ files }) => files.every(isEmptySnapshot))) return
   const finished = await removeUnfinished(disk, places)
-  const facts = { zxid: hex(await newestOf(disk, dirs)), reason }
+  const facts = { zxid: hex(await newestZxidOnDisk(disk, dirs)), reason }
   for (const name of finished) {
     if (!(await holdsAll(disk, places, name))) continue
     log.warn('this data was set aside before', { folder: `${places[0]!.under}/${name}`, ...facts })
@@ -163,7 +163,7 @@ async function isSameFile(disk: Disk, one: string, other: string): Promise<boole
 }
 
 /** The newest transaction, as far as the files can be read. */
-export async function newestOf(disk: Disk, dirs: DataDirs): Promise<Zxid> {
+export async function newestZxidOnDisk(disk: Disk, dirs: DataDirs): Promise<Zxid> {
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   let newest = snapshot?.zxid ?? NO_ZXID
   const last = (await listLogs(disk, dirs.logs)).at(-1)

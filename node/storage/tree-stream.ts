@@ -7,7 +7,7 @@ import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { counterOf, epochOf, type SessionId, sessionId } from '../../lib/wire/ids.ts'
 import { DEFAULT_MAX_FIELD, JuteError, Reader } from '../../lib/wire/reader.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { type AclEntry, writeAclEntry } from '../tree/acl-table.ts'
+import { type AclTableEntry, writeAclEntry } from '../tree/acl-table.ts'
 import { Field } from '../tree/columns.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { Database } from '../tree/database.ts'
@@ -103,7 +103,7 @@ export class TreeWriter {
   *#write(
     sessions: readonly SessionId[],
     timeoutsMs: readonly number[],
-    lists: readonly AclEntry[],
+    lists: readonly AclTableEntry[],
   ): Generator<undefined> {
     const writer = this.#writer
     const { tree } = this.#database

@@ -17,18 +17,18 @@ const ENTRY_BYTES = 150
 /** A list with a longer key isn't remembered, because no budget would count its memory. */
 const REMEMBERED_KEY_MAX = 4096
 
-export interface AclEntry {
+export interface AclTableEntry {
   readonly id: number
   readonly list: readonly Acl[]
 }
 
-interface Entry extends AclEntry {
+interface Entry extends AclTableEntry {
   readonly key: string
   users: number
 }
 
 /** An entry in the ACL section of a snapshot, which begins with `int count`. */
-export function writeAclEntry(writer: Writer, { id, list }: AclEntry): void {
+export function writeAclEntry(writer: Writer, { id, list }: AclTableEntry): void {
   writer.longFromNumber(id).vector(list, writeAcl)
 }
 
@@ -120,7 +120,7 @@ export class AclTable {
   }
 
   /** All lists with their ids, as they are now. */
-  entries(): readonly AclEntry[] {
+  entries(): readonly AclTableEntry[] {
     return [...this.#byId.values()]
   }
 

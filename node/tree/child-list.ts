@@ -6,7 +6,7 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { copyRange, viewOf } from '../../lib/wire/views.ts'
 import { type Columns, Field } from './columns.ts'
-import { type Account, SharedBytes } from './shared-bytes.ts'
+import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
 import type { Slabs } from './slabs.ts'
 
 export interface Records {
@@ -82,7 +82,7 @@ export class ChildList {
   }
 
   /** Returns the current names. Replies that are still being sent keep their older version. */
-  names(account: Account): SharedBytes {
+  names(account: MemoryAccount): SharedBytes {
     const old = this.#names
     if (old !== undefined && !this.#hasChanges()) return old
     const { neededBytes } = this

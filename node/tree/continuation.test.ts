@@ -8,7 +8,7 @@ import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
-import { Comparison, type Continuation } from './continuation.ts'
+import { type Continuation, TreeComparison } from './continuation.ts'
 import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
@@ -25,7 +25,7 @@ function databaseOf(txns: readonly Txn[]): Database {
 }
 
 function isLater(next: Database, former: Database): Continuation {
-  return new Comparison(next, former, former.lastZxid, true).result()
+  return new TreeComparison(next, former, former.lastZxid, true).result()
 }
 
 function czxidOf({ tree }: Database, name: string): bigint | undefined {
@@ -80,7 +80,7 @@ test('what was perhaps never committed proves no other history', () => {
       const txns = history(seed, 100)
       const former = databaseOf(txns)
       const next = databaseOf(txns.slice(0, count))
-      assert.notEqual(new Comparison(next, former, next.lastZxid).result(), 'no')
+      assert.notEqual(new TreeComparison(next, former, next.lastZxid).result(), 'no')
     }),
   )
 })
@@ -100,8 +100,8 @@ test('a tree that could have deleted all old znodes is unrelated', () => {
 
 test('a top-level znode that may be void does not have to be counted', () => {
   const [next, former] = [databaseOf(changes(2, '/b')), databaseOf(changes(1, '/a'))]
-  assert.equal(new Comparison(next, former, makeZxid(1, 0)).result(), 'unrelated')
-  assert.equal(new Comparison(next, former, undefined).result(), 'unrelated')
+  assert.equal(new TreeComparison(next, former, makeZxid(1, 0)).result(), 'unrelated')
+  assert.equal(new TreeComparison(next, former, undefined).result(), 'unrelated')
 })
 
 test('a fuzzy snapshot may have a top-level znode that its root has not counted', () => {
@@ -116,7 +116,7 @@ test('without a record of commits, only a deletion in the last epoch may be void
   const past = changes(1, '/a', '/b')
   const next = databaseOf([...past, ...changes(2, '/c')])
   const from = (...txns: readonly Txn[]): Continuation =>
-    new Comparison(next, databaseOf(txns), undefined).result()
+    new TreeComparison(next, databaseOf(txns), undefined).result()
   assert.equal(from(...changes(1, '/a', '/b', '-/b')), 'unclear')
   assert.equal(from(...changes(1, '/a', '/b', '-/b', '/b')), 'unclear')
   assert.equal(from(...changes(1, '/a', '/other', '/more')), 'no')
@@ -128,7 +128,7 @@ test('a tree that went on without committed changes is behind, also in a later e
   for (const later of [[], ['/b/1'], ['/a/3']]) {
     const next = databaseOf([...past.slice(0, 2), ...changes(2, ...later)])
     assert.equal(isLater(next, databaseOf(past)), 'behind')
-    assert.equal(new Comparison(next, databaseOf(past), makeZxid(1, 2), true).result(), 'yes')
+    assert.equal(new TreeComparison(next, databaseOf(past), makeZxid(1, 2), true).result(), 'yes')
   }
 })
 

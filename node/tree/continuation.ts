@@ -24,7 +24,7 @@ export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
  * Decides whether an arriving tree can be a later state of the former one. It needs the former tree
  * only in its constructor, when the first znodes of the other have arrived.
  */
-export class Comparison {
+export class TreeComparison {
   readonly next: Database
   readonly #ofOldZnodes: Continuation
   readonly #committed: bigint

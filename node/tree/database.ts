@@ -20,7 +20,7 @@ import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT, type TreeOptions } from './data-tree.ts'
 import { isSystem } from './digest.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
-import { isWrite, newestTrace, SYSTEM_ZNODES } from './last-write.ts'
+import { isWrite, newestStatChange, SYSTEM_ZNODES } from './last-write.ts'
 import { ownerWords } from './owner.ts'
 import { Watches } from './watches.ts'
 import type { OnMoved } from './znodes.ts'
@@ -127,7 +127,7 @@ export class Database {
   /** Zxid and time of the newest change that a client made; both 0 if there is none. */
   lastWrite(): { readonly zxid: Zxid; readonly timeMs: number } {
     if (this.#writeZxid === undefined) {
-      ;[this.#writeZxid, this.#writeMs] = newestTrace(this.tree)
+      ;[this.#writeZxid, this.#writeMs] = newestStatChange(this.tree)
     }
     return { zxid: this.#writeZxid, timeMs: this.#writeMs }
   }

@@ -6,7 +6,7 @@ import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import { type TxnBody } from '../../lib/wire/records/txn.ts'
 import { createTxn, newDatabase, txnOf } from '../storage/testing/world.ts'
-import { isWrite, newestTrace } from './last-write.ts'
+import { isWrite, newestStatChange } from './last-write.ts'
 
 test('the newest zxid of a tree is found, wherever its znode is', () => {
   for (const newest of [makeZxid(1, 0x8000_0000), makeZxid(2, 1)]) {
@@ -16,7 +16,7 @@ test('the newest zxid of a tree is found, wherever its znode is', () => {
         database.apply({ ...createTxn(i + 1, path), zxid: makeZxid(1, i + 1) })
       }
       database.apply({ ...createTxn(4, `${parent}/new`), zxid: newest })
-      assert.equal(newestTrace(database.tree)[0], newest, parent)
+      assert.equal(newestStatChange(database.tree)[0], newest, parent)
     }
   }
 })
@@ -47,9 +47,9 @@ test('updates and deletions leave a trace, and the configuration does not', () =
     timeMs: 30,
   })
   database.tree.setConfig(new Uint8Array(1), makeZxid(9, 9), 99)
-  assert.deepEqual(newestTrace(database.tree), [makeZxid(1, 3), 30])
+  assert.deepEqual(newestStatChange(database.tree), [makeZxid(1, 3), 30])
   database.apply({ ...txnOf(makeZxid(1, 4), { type: OpCode.delete, path: '/b' }), timeMs: 40 })
-  assert.deepEqual(newestTrace(database.tree), [makeZxid(1, 4), 30])
+  assert.deepEqual(newestStatChange(database.tree), [makeZxid(1, 4), 30])
   assert.equal(database.tree.columns.isScanned, false)
 
   database.apply(txnOf(makeZxid(1, 5), { type: OpCode.createSession, timeoutMs: 1 }))

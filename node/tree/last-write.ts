@@ -36,7 +36,7 @@ export function isWrite(body: TxnBody): boolean {
  * The newest zxid and time in any Stat, for a tree that comes from a snapshot. The zxid may be that
  * of the end of a session, which removed an ephemeral.
  */
-export function newestTrace(tree: DataTree): [Zxid, number] {
+export function newestStatChange(tree: DataTree): [Zxid, number] {
   const { columns } = tree
   const config = tree.find(CONFIG_PATH)
   let high = 0

@@ -5,7 +5,7 @@
  */
 import { CHILD_BYTES, ChildList, type Records } from './child-list.ts'
 import { Field } from './columns.ts'
-import { type Account, SharedBytes } from './shared-bytes.ts'
+import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
 
 /** Smaller lists and values are copied from the tree about as quickly as they are looked up. */
 export const SHARED_CHILDREN_LEAST = 32
@@ -35,7 +35,7 @@ interface Entry {
 
 export class ReplyCache {
   readonly #tree: Records
-  readonly #account: Account = { bytes: 0 }
+  readonly #account: MemoryAccount = { bytes: 0 }
   readonly #values = new Map<number, Entry>()
   readonly #lists = new Map<number, Entry>()
   /** The part of the account that is reserved for entries that are not filled yet. */

@@ -5,7 +5,7 @@ import { giveBack } from './give-back.ts'
 import type { Stream } from './streams.ts'
 
 /** The sum of the memory that shared replies use. */
-export interface Account {
+export interface MemoryAccount {
   bytes: number
 }
 
@@ -17,11 +17,11 @@ export class SharedBytes {
   readonly bytes: Uint8Array
   /** The part of `bytes` that is filled. */
   length = 0
-  readonly #account: Account
+  readonly #account: MemoryAccount
   #users = 1
   #isAbandoned = false
 
-  constructor(account: Account, bytes: Uint8Array) {
+  constructor(account: MemoryAccount, bytes: Uint8Array) {
     this.#account = account
     this.bytes = bytes
     account.bytes += bytes.length

@@ -1,7 +1,7 @@
 /** The operator's verbs of the Kubernetes API. */
 import { defined } from '../../lib/base/defined.ts'
 import { type Answer, errorOf, hasReason, KubeError, unless } from '../../lib/kubernetes/errors.ts'
-import type { Account } from '../../lib/kubernetes/io/account.ts'
+import type { KubeAccount } from '../../lib/kubernetes/io/account.ts'
 import { ApiServer, type Timeouts } from '../../lib/kubernetes/io/api-server.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import {
@@ -67,7 +67,7 @@ export class KubeClient implements KubeApi {
   readonly #server: ApiServer
   readonly #watchSeconds: number
 
-  constructor(account: Account, timeouts: ClientTimeouts = TIMEOUTS) {
+  constructor(account: KubeAccount, timeouts: ClientTimeouts = TIMEOUTS) {
     this.#server = new ApiServer(account, timeouts)
     this.#watchSeconds = timeouts.watchSeconds ?? WATCH_SECONDS
   }

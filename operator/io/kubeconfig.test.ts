@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import type { TLSSocket } from 'node:tls'
 import { http, https } from '../../lib/base/io/builtin-http.ts'
-import { type Account, findAccount } from '../../lib/kubernetes/io/account.ts'
+import { findAccount, type KubeAccount } from '../../lib/kubernetes/io/account.ts'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { KubeClient } from './kube-client.ts'
 
@@ -31,7 +31,7 @@ async function accountOf(
   cluster: object,
   user: object,
   env: Readonly<Record<string, string>> = {},
-): Promise<Account> {
+): Promise<KubeAccount> {
   const folder = mkdtempSync(join(tmpdir(), 'kubeconfig-'))
   const before = process.env['KUBECONFIG']
   process.env['KUBECONFIG'] = join(folder, 'config')

@@ -2,7 +2,12 @@
 
 import { freeFirstId } from '../../client/migration/obstacles.ts'
 import type { OldEnsemble, OldServer } from '../../client/migration/old-ensemble.ts'
-import { placeOf, placesIn, type Survey, surveyOld } from '../../client/migration/survey.ts'
+import {
+  clientAddressOf,
+  type OldEnsembleSurvey,
+  placesIn,
+  surveyOld,
+} from '../../client/migration/survey.ts'
 import { MIGRATION_FIRST_IDS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
   type Member,
@@ -181,13 +186,13 @@ async function observeOld(
   { kube, old }: Ports,
   cluster: ZkCluster,
   source: MigrationSource,
-  survey: Survey,
+  survey: OldEnsembleSurvey,
 ): Promise<OldEnsemble> {
   const credentials = await readOldCredentials(kube, cluster.meta, source)
   if (!('secretProblem' in credentials)) return await surveyOld(old.questions(credentials), survey)
   const { known, isOld = () => true } = survey
   const servers = (known?.members ?? []).filter(isOld).map(member => {
-    const place = placeOf(member, survey)
+    const place = clientAddressOf(member, survey)
     return {
       place,
       member,

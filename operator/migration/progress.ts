@@ -1,6 +1,6 @@
 /** How far a migration has come, and what is in the way of its next stage. */
 
-import { findObstacles, obstacle, type Target } from '../../client/migration/obstacles.ts'
+import { findObstacles, obstacle, type TargetCluster } from '../../client/migration/obstacles.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
@@ -58,7 +58,7 @@ function newUsers({ cluster, logins }: Observed): readonly string[] | undefined 
   return cluster.spec.kerberos === undefined ? logins?.userNames : undefined
 }
 
-function targetOf(observed: Observed, migration: ObservedMigration): Target {
+function targetOf(observed: Observed, migration: ObservedMigration): TargetCluster {
   const { spec } = observed.cluster
   const { record } = migration
   const keys = memberSettings(spec)

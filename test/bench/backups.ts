@@ -16,7 +16,7 @@ import { chainsTo } from '../../archive/catalog.ts'
 import { windowOf } from '../../archive/choice.ts'
 import { FolderStore } from '../../archive/io/folder-store.ts'
 import { readCatalog } from '../../archive/io/read-catalog.ts'
-import { dataOf, keyOf, type Named } from '../../archive/names.ts'
+import { keyOf, type Named, snapshotOfCopy } from '../../archive/names.ts'
 import { NEWEST } from '../../archive/target.ts'
 import { hexDigits } from '../../lib/wire/ids.ts'
 import { freePorts } from '../../tools/free-ports.ts'
@@ -220,7 +220,7 @@ async function unpack(archive: string, folder: string): Promise<void> {
   mkdirSync(folder)
   writeFileSync(
     join(folder, `snapshot.${hexDigits(chain.copy.zxid)}`),
-    bytesOf(dataOf(chain.copy)),
+    bytesOf(snapshotOfCopy(chain.copy)),
     { flush: true },
   )
   for (const segment of chain.segments) {

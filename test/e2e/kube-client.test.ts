@@ -1,7 +1,7 @@
 /** The operator's client gets the refusals of a real API server: stale uids and overload. */
 import { deepEqual, rejects } from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { type Account, findAccount } from '../../lib/kubernetes/io/account.ts'
+import { findAccount, type KubeAccount } from '../../lib/kubernetes/io/account.ts'
 import { KINDS } from '../../operator/api/kinds.ts'
 import type { ObjectKey } from '../../operator/api/manifest.ts'
 import { KubeClient, TIMEOUTS } from '../../operator/io/kube-client.ts'
@@ -49,7 +49,7 @@ const REJECTED = new RegExp(
   'm',
 )
 
-const account: Account = await findAccount(process.env, Date.now)
+const account: KubeAccount = await findAccount(process.env, Date.now)
 
 before(async () => {
   await kubectl('create', 'namespace', NAMESPACE)

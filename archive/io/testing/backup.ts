@@ -5,7 +5,7 @@ import { damaged } from '../../errors.ts'
 import { type Copy, keyOf, type Segment, timelineName } from '../../names.ts'
 import type { HeaderFields } from '../../records.ts'
 import { SegmentLog } from '../../segment-log.ts'
-import { type Chunks, type Listed, placeOf, type Store } from '../../store.ts'
+import { type Chunks, fullObjectName, type Listed, type Store } from '../../store.ts'
 import { timeText } from '../../target.ts'
 import { type Ledger, minute, z } from '../../testing/ledger.ts'
 import { packSegment, writeCopy, writeHeader } from '../objects.ts'
@@ -21,7 +21,7 @@ export class MemoryStore implements Store {
 
   async *read(key: string): AsyncGenerator<Uint8Array> {
     const found = this.objects.get(key)
-    if (found === undefined) throw damaged(placeOf(this, key), 'is missing')
+    if (found === undefined) throw damaged(fullObjectName(this, key), 'is missing')
     yield found.content
   }
 

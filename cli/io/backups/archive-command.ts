@@ -2,7 +2,7 @@
 
 import { Archiver, type ArchiverOptions } from '../../../archive/io/archiver.ts'
 import { parseSchedule, type Schedule } from '../../../archive/io/maintenance.ts'
-import { type Members, membersAt, membersOf } from '../../../archive/io/members.ts'
+import { type MemberAccess, membersAt, membersOf } from '../../../archive/io/members.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { serveStatus } from '../../../archive/io/status-server.ts'
 import { keyOf, parseKey } from '../../../archive/names.ts'
@@ -75,7 +75,7 @@ export function archiverSettingsOf(
   }
 }
 
-async function membersIn(where: string, log: Log): Promise<Members> {
+async function membersIn(where: string, log: Log): Promise<MemberAccess> {
   if (!/:\d+$/.test(where)) return await membersOf(where, process.env, log)
   return membersAt(where.split(',').map(each => addressOf('A quorum port', each)))
 }

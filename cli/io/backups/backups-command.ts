@@ -1,6 +1,11 @@
 /** `zk backups` shows what an archive can restore, and fails if that is not its newest state. */
 import { type Catalog, CLOCK_SKEW_MS, type Timeline, windowText } from '../../../archive/catalog.ts'
-import { type Choice, newestOf, ownerText, timelinesOf } from '../../../archive/choice.ts'
+import {
+  newestTimeline,
+  ownerText,
+  type TimelineChoice,
+  timelinesOf,
+} from '../../../archive/choice.ts'
 import { headsOf, replacementOf, succeeds } from '../../../archive/descent.ts'
 import { ArchiveError, isDamage } from '../../../archive/errors.ts'
 import { verifyChain } from '../../../archive/io/archive-history.ts'
@@ -8,7 +13,7 @@ import { ChainCheck, listedFault } from '../../../archive/io/chain-check.ts'
 import { readHeader } from '../../../archive/io/objects.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
-import { dataOf, keyOf, type Named } from '../../../archive/names.ts'
+import { keyOf, type Named, snapshotOfCopy } from '../../../archive/names.ts'
 import { lostBeginning } from '../../../archive/retention.ts'
 import type { Store } from '../../../archive/store.ts'
 import { timeText } from '../../../archive/target.ts'
@@ -16,7 +21,7 @@ import { shownDuration } from '../../../lib/base/amounts.ts'
 import { shownName, shownText } from '../../../lib/base/shown.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { CommandArgs, Result } from '../../command.ts'
-import { choiceOf, durationOf, locationOf } from './history-source.ts'
+import { durationOf, locationOf, timelineChoiceOf } from './history-source.ts'
 
 export async function backups(given: CommandArgs): Promise<Result> {
   const maxAge = given.values.get('max-age')
@@ -24,7 +29,7 @@ export async function backups(given: CommandArgs): Promise<Result> {
   const sinceMs = maxAge === undefined ? 0 : Date.now() - durationOf('--max-age', maxAge)
   const store = await openStore(given.words[0] ?? locationOf(given), process.env)
   const catalog = await readCatalog(store)
-  const choice = choiceOf(given)
+  const choice = timelineChoiceOf(given)
   const lines: string[] = []
   const timelines = []
   for (const timeline of timelinesOf(catalog, { timeline: choice.timeline })) {
@@ -47,11 +52,11 @@ export async function backups(given: CommandArgs): Promise<Result> {
 async function checkNewest(
   store: Store,
   catalog: Catalog,
-  choice: Choice,
+  choice: TimelineChoice,
   sinceMs: number,
 ): Promise<{ readonly healthy: boolean; readonly message: string }> {
   try {
-    const head = newestOf(catalog, choice)
+    const head = newestTimeline(catalog, choice)
     const { owner = head.header?.owner } = choice
     if (choice.timeline === undefined && owner !== (head.header?.owner ?? owner)) {
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
@@ -127,9 +132,10 @@ async function problemsOf(
   verifies: boolean,
 ): Promise<readonly string[]> {
   const { name, header, windows, holes, objects } = timeline
-  const faults = [...objects, ...windows.flatMap(({ copies }) => copies.map(dataOf))].flatMap(
-    each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])),
-  )
+  const faults = [
+    ...objects,
+    ...windows.flatMap(({ copies }) => copies.map(snapshotOfCopy)),
+  ].flatMap(each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])))
   const problems = new Set([...holes, ...faults])
   const loss = lostBeginning(timeline, header, Date.now())
   if (loss !== undefined && headsOf(catalog.timelines).includes(timeline)) problems.add(loss)

@@ -1,6 +1,6 @@
 /** Signs that a state of the past is not from the ensemble that a client is connected to. */
 import { CLOCK_SKEW_MS } from '../../../archive/catalog.ts'
-import type { State } from '../../../archive/history.ts'
+import type { PastState } from '../../../archive/history.ts'
 import type { ZkClient } from '../../../client/client.ts'
 import { unless } from '../../../client/persist.ts'
 import { atTop } from '../../../client/subtree/export-file.ts'
@@ -15,7 +15,7 @@ import type { Paths } from './past-state.ts'
  */
 export async function foreignWarning(
   zk: ZkClient,
-  state: State,
+  state: PastState,
   paths: Paths,
 ): Promise<string | undefined> {
   const sign = (await otherCreation(zk, state, paths)) ?? (await otherMembers(zk, state))
@@ -28,7 +28,7 @@ export async function foreignWarning(
  */
 async function otherCreation(
   zk: ZkClient,
-  { database: { tree, lastZxid }, timeMs }: State,
+  { database: { tree, lastZxid }, timeMs }: PastState,
   { path, chroot }: Paths,
 ): Promise<string | undefined> {
   for (let each = path; ; each = parentOf(each) || '/') {
@@ -42,7 +42,7 @@ async function otherCreation(
   }
 }
 
-async function otherMembers(zk: ZkClient, { origin }: State): Promise<string | undefined> {
+async function otherMembers(zk: ZkClient, { origin }: PastState): Promise<string | undefined> {
   if (origin === undefined || origin.members.length === 0) return undefined
   // A standalone server has no server lines, and an ACL may hide them.
   const live = await quorumPorts(zk).catch(() => [])

@@ -1,9 +1,9 @@
 /** The past that a command names: where it is kept, and which moment. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Choice } from '../../../archive/choice.ts'
+import type { TimelineChoice } from '../../../archive/choice.ts'
 import { DirectoryHistory } from '../../../archive/directory-history.ts'
-import type { History, State } from '../../../archive/history.ts'
+import type { History, PastState } from '../../../archive/history.ts'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../../archive/io/open-store.ts'
 import { ROOT } from '../../../archive/names.ts'
@@ -24,7 +24,7 @@ export function locationOf({ values }: CommandArgs): string {
   )
 }
 
-export function sourceText(location: string, { origin }: State): string {
+export function sourceText(location: string, { origin }: PastState): string {
   return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
 }
 
@@ -33,7 +33,7 @@ export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined
 }
 
-export function choiceOf({ values }: Pick<CommandArgs, 'values'>): Choice {
+export function timelineChoiceOf({ values }: Pick<CommandArgs, 'values'>): TimelineChoice {
   return { timeline: values.get('timeline'), owner: archiveOwner() }
 }
 
@@ -53,7 +53,11 @@ export async function openHistory(
   if (snapshots === undefined || existsSync(join(location, ROOT))) {
     if (snapshots !== undefined)
       warn(`${location} is read as an archive, without the files of a member in ${snapshots}`)
-    return new ArchiveHistory(await openStore(location, process.env), choiceOf({ values }), warn)
+    return new ArchiveHistory(
+      await openStore(location, process.env),
+      timelineChoiceOf({ values }),
+      warn,
+    )
   }
   const apart = values.get('logs')
   const logs = apart === undefined ? snapshots : (dataIn(apart) ?? apart)

@@ -3,7 +3,7 @@
  * must choose.
  */
 import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
-import type { History, State } from '../../../archive/history.ts'
+import type { History, PastState } from '../../../archive/history.ts'
 import { type Target, timeText } from '../../../archive/target.ts'
 import type { ZkClient } from '../../../client/client.ts'
 import { unless } from '../../../client/persist.ts'
@@ -12,17 +12,22 @@ import type { Job } from '../../../client/subtree/job.ts'
 import { shownName } from '../../../lib/base/shown.ts'
 import { counterOf, epochOf, hex, zxid } from '../../../lib/wire/ids.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
-import { type Deletion, findDeletions, SERIES_PAUSE_MS, type Write } from '../../disk/deletions.ts'
+import {
+  type ConcurrentWrite,
+  type Deletion,
+  findDeletions,
+  SERIES_PAUSE_MS,
+} from '../../disk/deletions.ts'
 import { CommandError } from '../../errors.ts'
 import { isNumbered } from '../../transfer.ts'
 import { isThere, missingParents } from '../../transfer-plan.ts'
 import { type Paths, waitForEnd } from './past-state.ts'
 
-export interface Choice {
+export interface UndoMoment {
   readonly target: Target
   readonly hints: readonly string[]
   /** Throws CommandError if the state at `target` shows that the user must choose. */
-  readonly check?: (state: State) => void
+  readonly check?: (state: PastState) => void
 }
 
 const LISTED_MAX = 10
@@ -36,7 +41,7 @@ function lastLines(lines: readonly string[]): readonly string[] {
   return [...more, ...lines.slice(-LISTED_MAX)]
 }
 
-function writesText(writes: readonly Write[], chroot: string): readonly string[] {
+function writesText(writes: readonly ConcurrentWrite[], chroot: string): readonly string[] {
   if (writes.length === 0) return []
   const lastOfEach = new Map(writes.map(each => [belowTop(each.path, chroot), each.zxid]))
   const lines = Array.from(lastOfEach, ([path, last]) => `  ${hex(last)}  ${shownName(path)}`)
@@ -52,7 +57,7 @@ export async function lastDeletion(
   { path, full, chroot }: Paths,
   waitMs: number,
   command: (...words: readonly string[]) => string,
-): Promise<Choice> {
+): Promise<UndoMoment> {
   const needed = await lastPossibleDeletion(zk, path)
   const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
   const found = await findDeletions(history, full, Date.now())
@@ -103,7 +108,7 @@ export async function lastDeletion(
       [`To undo the deletion of ${shownName(path)}: ${undoing(ofTop)}`, ...later].join('\n'),
     )
   if ((since[0]?.firstMs ?? 0) - ofTop.lastMs >= SERIES_PAUSE_MS) throw question('much later')
-  const check = (state: State): void => {
+  const check = (state: PastState): void => {
     if ([...deletedSince].some(each => wouldReturn(state, each))) throw question('again since then')
   }
   const hints = [
@@ -119,7 +124,7 @@ export async function lastDeletion(
  * Whether an undo would bring this znode back. Sequential znodes don't count, because one under a
  * new parent shares only its name with an earlier one.
  */
-function wouldReturn({ database: { tree } }: State, path: string): boolean {
+function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
   const id = tree.find(path)
   return id >= 0 && tree.owner(id) === 0n && !isNumbered(path)
 }

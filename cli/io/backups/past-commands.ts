@@ -1,7 +1,7 @@
 /** Commands that read the past of a subtree: `blame`, `get --at` and `export --at`. */
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
-import type { State } from '../../../archive/history.ts'
+import type { PastState } from '../../../archive/history.ts'
 import type { Scope } from '../../../archive/scope.ts'
 import { isBeyond, NEWEST, parseTarget } from '../../../archive/target.ts'
 import { askWord } from '../../../client/io/sockets.ts'
@@ -23,7 +23,7 @@ import type { ToolWorld } from '../tool.ts'
 import { targetOf } from './history-source.ts'
 import { find, historyOf, momentText, pathsOf, stateAt, waitMsOf, znodesOf } from './past-state.ts'
 
-async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Promise<State> {
+async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Promise<PastState> {
   const [target = NEWEST, waitMs] = [targetOf(given), waitMsOf(given)]
   const note = (line: string): void => world.terminal.printError(line)
   return await stateAt(await historyOf(given, world), target, scope, waitMs, note)

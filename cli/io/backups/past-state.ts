@@ -1,7 +1,7 @@
 /** The state of a subtree at an earlier moment, for the commands that read the past. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { ArchiveError } from '../../../archive/errors.ts'
-import type { End, History, State } from '../../../archive/history.ts'
+import type { End, History, PastState } from '../../../archive/history.ts'
 import type { Scope } from '../../../archive/scope.ts'
 import { parseDuration, type Target, timeText } from '../../../archive/target.ts'
 import { parseAddresses } from '../../../client/addresses.ts'
@@ -69,7 +69,7 @@ export async function stateAt(
   scope: Scope,
   waitMs: number,
   note: (line: string) => void,
-): Promise<State> {
+): Promise<PastState> {
   const startMs = Date.now()
   try {
     return await history.stateAt(target, scope)
@@ -89,12 +89,12 @@ export async function stateAt(
   }
 }
 
-export function momentText({ database, timeMs }: State): string {
+export function momentText({ database, timeMs }: PastState): string {
   return `${hex(database.lastZxid)}${timeMs === 0 ? '' : ` (${timeText(timeMs)})`}`
 }
 
 /** Returns the id of the znode in that state. Throws CommandError if it doesn't exist there. */
-export function find(state: State, full: string): number {
+export function find(state: PastState, full: string): number {
   const id = state.database.tree.find(full)
   if (id >= 0) return id
   const advice = `it did not exist at ${momentText(state)}; \`blame\` shows when it did`
@@ -106,7 +106,7 @@ const BATCH_BYTES: number = 1 << 20
 
 /** Yields the subtree `top`, with the paths that a client with this chroot uses. */
 export function* znodesOf(
-  { database }: State,
+  { database }: PastState,
   scope: Scope,
   top: string,
   chroot: string,

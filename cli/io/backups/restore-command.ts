@@ -1,7 +1,7 @@
 /** `zk restore` writes a data directory. */
 import { statSync, writeFileSync } from 'node:fs'
 import { basename, dirname, resolve } from 'node:path'
-import type { State } from '../../../archive/history.ts'
+import type { PastState } from '../../../archive/history.ts'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import {
   earlierRestore,
@@ -86,7 +86,7 @@ async function stateOf(
   location: string,
   given: CommandArgs,
   warn: (line: string) => void,
-): Promise<State> {
+): Promise<PastState> {
   const target = targetOf(given)
   const isFile = !isUrl(location) && statSync(location).isFile()
   const snapshot = isFile ? basename(location) : given.values.get('snapshot')

@@ -28,7 +28,7 @@ import {
   TIMELINE,
   writeSegment,
 } from '../../../archive/io/testing/backup.ts'
-import { dataOf, keyOf } from '../../../archive/names.ts'
+import { keyOf, snapshotOfCopy } from '../../../archive/names.ts'
 import { SegmentLog } from '../../../archive/segment-log.ts'
 import { snapshotBytes } from '../../../archive/snapshot-bytes.ts'
 import { timeText } from '../../../archive/target.ts'
@@ -72,7 +72,7 @@ test('restore writes the moment that its options name', async () => {
     [`--before ${hex(z(4))}`]: 3,
     [`--to ${timeText(minute(7))}`]: 7,
     [`--before ${timeText(minute(7))}`]: 6,
-    [`--snapshot ${keyOf(dataOf(copyAt(5)))}`]: 5,
+    [`--snapshot ${keyOf(snapshotOfCopy(copyAt(5)))}`]: 5,
   }
   for (const [option, n] of Object.entries(cases)) {
     const { zxid, database } = await restore(`${option} --keep-sessions ${archive}`)
@@ -361,6 +361,6 @@ test('backups finds damage in an older chain, and --verify also in the second on
   await writeSegment(store, creations('/other'), 7)
   await refused(`backups --verify ${store.location}`, /DAMAGED/)
   await writeSegment(store, LEDGER, 7)
-  await store.remove(keyOf(dataOf(copyAt(1))))
+  await store.remove(keyOf(snapshotOfCopy(copyAt(1))))
   await refused(`backups ${store.location}`, /DAMAGED .*The newest state/s)
 })

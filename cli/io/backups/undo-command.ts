@@ -1,5 +1,5 @@
 /** `zk undo`: reads the earlier state of a subtree for `cli/undo.ts`. */
-import type { State } from '../../../archive/history.ts'
+import type { PastState } from '../../../archive/history.ts'
 import { atTop, belowTop } from '../../../client/subtree/export-file.ts'
 import { sequenceOf } from '../../../client/subtree/sequence.ts'
 import { shownName } from '../../../lib/base/shown.ts'
@@ -10,12 +10,12 @@ import { znodesBelow } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
 import { missingParents, unfinishedParent } from '../../transfer-plan.ts'
-import { type Past, undo } from '../../undo.ts'
+import { type PastSubtree, undo } from '../../undo.ts'
 import { scopeOf } from '../memory-guard.ts'
 import type { ToolWorld } from '../tool.ts'
 import { foreignWarning } from './foreign-history.ts'
 import { locationOf, sourceText, targetOf } from './history-source.ts'
-import { type Choice, lastDeletion } from './last-deletion.ts'
+import { lastDeletion, type UndoMoment } from './last-deletion.ts'
 import {
   find,
   historyOf,
@@ -37,7 +37,7 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
   const history = await historyOf(given, world)
   const job = await world.job()
   const command = (...words: readonly string[]): string => commandText(given, world, words)
-  const choice: Choice =
+  const choice: UndoMoment =
     named === undefined
       ? await lastDeletion(job, history, paths, waitMs, command)
       : { target: named, hints: [] }
@@ -59,7 +59,7 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
   }
   const warning = await foreignWarning(job.zk, state, paths)
   if (warning !== undefined) hints.push(warning)
-  const past: Past = {
+  const past: PastSubtree = {
     top: path,
     creation: each => tree.stat(find(state, atTop(chroot, each))),
     moment: momentText(state),
@@ -80,7 +80,7 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
   })
 }
 
-function ephemeralsOf({ database }: State, { full, chroot }: Paths): readonly string[] {
+function ephemeralsOf({ database }: PastState, { full, chroot }: Paths): readonly string[] {
   const ephemerals: string[] = []
   for (const { id, path } of znodesBelow(database, full)) {
     if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(belowTop(path, chroot))

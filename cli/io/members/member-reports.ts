@@ -5,7 +5,7 @@ import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
 import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
-import type { MemberAnswer } from '../../status.ts'
+import type { MemberReplies } from '../../status.ts'
 
 /**
  * A short timeout for a member that serves, so that a firewall in front of its AdminServer doesn't
@@ -14,7 +14,7 @@ import type { MemberAnswer } from '../../status.ts'
 const SERVING_MS = 500
 const TEXT_MAX = 4000
 
-type Reports = Pick<MemberAnswer, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
+type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
 
 /**
  * Collects a member's reports. `srvr` is '' if the client port has not answered, which a lack of

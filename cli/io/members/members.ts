@@ -27,7 +27,7 @@ import { integerOf } from '../../given.ts'
 import {
   type EnsembleStatus,
   judge,
-  type MemberAnswer,
+  type MemberReplies,
   type MemberStatus,
   UNLOCATED,
 } from '../../status.ts'
@@ -271,7 +271,7 @@ async function askAll(
   members: readonly MemberAddress[],
   tls: TlsOptions | undefined,
   adminPorts: readonly number[] | undefined,
-): Promise<readonly MemberAnswer[]> {
+): Promise<readonly MemberReplies[]> {
   return await Promise.all(
     members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
       if (isUnlocated === true)

@@ -17,7 +17,7 @@ import {
   readZabState,
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { memberOf } from '../../../lib/wire/live-member.ts'
+import { liveMemberOf } from '../../../lib/wire/live-member.ts'
 import type { CommandArgs, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
@@ -169,7 +169,7 @@ async function countClients(
     )
   }
   const known = { id, isVoter: state.isVoting, address: null, admin }
-  const member = memberOf(known, { monitor, zabState }, undefined, undefined)
+  const member = liveMemberOf(known, { monitor, zabState }, undefined, undefined)
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble
   if (connections !== null && isSynced && problem === undefined) {

@@ -18,16 +18,16 @@ import {
   disksText,
   isServing,
   lossesOf,
-  type MemberDisk,
   noQuorumText,
   noticesOf,
+  type ReportedDisk,
   votersText,
 } from '../../disk/recovery-text.ts'
 import {
   noDiskAdvice,
   type Remainder,
   remainderOf,
-  type Server,
+  type ServerWithoutReport,
   type Sides,
   splitOf,
   votersWith,
@@ -58,8 +58,8 @@ const RERUN_ADVICE = 'run `zk recover` to see the present state'
 /** The answer of one member to `/commands/disks`. */
 interface Answer {
   readonly url: string
-  readonly own: MemberDisk
-  readonly heard: readonly MemberDisk[]
+  readonly own: ReportedDisk
+  readonly heard: readonly ReportedDisk[]
   readonly voters: readonly PeerId[]
   /** Members of version 0.2.0 send neither this field nor the next. */
   readonly token: string | undefined
@@ -164,7 +164,7 @@ function choiceOf({ values }: CommandArgs): {
 }
 
 async function awaitLosers(
-  chosen: MemberDisk,
+  chosen: ReportedDisk,
   before: View,
   readView: () => Promise<View>,
 ): Promise<Remainder | undefined> {
@@ -208,12 +208,12 @@ async function viewOf(
 async function askClientPort(
   { id, place }: MemberAddress,
   { settings }: ToolWorld,
-): Promise<Server | undefined> {
+): Promise<ServerWithoutReport | undefined> {
   const { text } = await askSrvr(place, tlsOf(settings.options))
   return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
 }
 
-async function askMode(url: string): Promise<Server | undefined> {
+async function askMode(url: string): Promise<ServerWithoutReport | undefined> {
   const { server_stats: stats, version } = (await askAdmin(url, 'srvr', ANSWER_MS)) ?? {}
   const { server_state: mode } = Object(stats) as Record<string, unknown>
   return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
@@ -224,7 +224,7 @@ function serverOf(
   address: string,
   mode: string | undefined,
   version: string,
-): Server {
+): ServerWithoutReport {
   return { id, address, mode, isApache: mode !== undefined && !version.includes('-zkcluster') }
 }
 
@@ -234,7 +234,7 @@ function serverOf(
  */
 async function ask(url: string): Promise<Answer | undefined> {
   const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
-  const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): MemberDisk[] => {
+  const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): ReportedDisk[] => {
     const report = parseReport(text)
     return report === undefined ? [] : [{ member, state: 'not reached', report }]
   })
@@ -244,7 +244,12 @@ async function ask(url: string): Promise<Answer | undefined> {
   return { url, own, heard, voters, token, recoveryRefusal }
 }
 
-function stateOf({ isServing, isLeader, isConflict, isChosen }: DisksAnswer): MemberDisk['state'] {
+function stateOf({
+  isServing,
+  isLeader,
+  isConflict,
+  isChosen,
+}: DisksAnswer): ReportedDisk['state'] {
   if (isServing) return isLeader ? 'leads' : 'serves'
   if (isConflict) return 'waits for you'
   return isChosen ? 'chosen, no quorum' : 'no leader'
@@ -254,7 +259,7 @@ function stateOf({ isServing, isLeader, isConflict, isChosen }: DisksAnswer): Me
  * Merges the disks from all answers. A member's own report is newer than what others have heard of
  * it, so it wins.
  */
-function disksOf(answers: readonly Answer[]): readonly MemberDisk[] {
+function disksOf(answers: readonly Answer[]): readonly ReportedDisk[] {
   const all = [...answers.flatMap(({ heard }) => heard), ...answers.map(({ own }) => own)]
   return [...new Map(all.map(disk => [disk.member, disk])).values()].sort(
     (a, b) => a.member - b.member,
@@ -327,7 +332,7 @@ function checkListed(
  */
 function checkRecoveryAllowed(
   { own, voters, recoveryRefusal }: Answer,
-  servers: readonly Server[],
+  servers: readonly ServerWithoutReport[],
 ): void {
   const refusal = (reason: string): CommandError =>
     new CommandError(`Nothing was changed: ${reason}`)

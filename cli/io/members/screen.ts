@@ -1,7 +1,7 @@
 /** A terminal that shows one changing page. The terminal is restored however the program ends. */
 import type { ReadStream, WriteStream } from 'node:tty'
 import { shownText } from '../../../lib/base/shown.ts'
-import type { Size } from '../../top.ts'
+import type { TerminalSize } from '../../top.ts'
 
 const ESC = '\x1b['
 /**
@@ -54,7 +54,7 @@ export class Screen {
     return this.#end.signal
   }
 
-  get size(): Size {
+  get size(): TerminalSize {
     const { columns, rows } = this.#output
     // Serial consoles and some containers report the size 0.
     return { columns: columns || 80, rows: rows || 24 }

@@ -6,7 +6,13 @@ import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
 import { type Figure, type Top, topOf } from '../../../lib/wire/top.ts'
 import { UNLOCATED } from '../../status.ts'
-import { isMeasured, loadsOf, loadsOfMembers, type MemberLoad, type Sample } from '../../top.ts'
+import {
+  isMeasured,
+  loadsOf,
+  loadsOfMembers,
+  type MemberLoad,
+  type MemberSample,
+} from '../../top.ts'
 import type { Settings } from '../settings.ts'
 import { LiveFeed } from './live-feed.ts'
 import { locate, type MemberAddress } from './locate.ts'
@@ -98,8 +104,8 @@ export async function serverSource(
 }
 
 /** Computes rates between two calls. */
-function sampled(sample: () => Promise<readonly Sample[]>): TopSource['loads'] {
-  let before: readonly Sample[] = []
+function sampled(sample: () => Promise<readonly MemberSample[]>): TopSource['loads'] {
+  let before: readonly MemberSample[] = []
   return async () => {
     const samples = await sample()
     const loads = loadsOf(samples, before)
@@ -112,7 +118,7 @@ async function queryMember(
   { id, place, isUnlocated }: MemberAddress,
   adminPort: number,
   tls: Parameters<typeof askSrvr>[1],
-): Promise<Sample> {
+): Promise<MemberSample> {
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [{ text, reason }, monitor, zabState = {}] = await Promise.all([
     isUnlocated === true ? { text: '', reason: UNLOCATED } : askSrvr(place, tls),
@@ -132,7 +138,7 @@ async function queryMember(
   }
 }
 
-async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Sample> {
+async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<MemberSample> {
   const words = await askState(admin)
   const atMs = performance.now()
   return { atMs, id, server: host, srvr: '', failure: undefined, words, isUnlisted: true }
@@ -155,7 +161,7 @@ export async function clusterSource(
   return {
     loads: sampled(async () => {
       return await Promise.all(
-        members.map(async ({ id, pod }): Promise<Sample> => {
+        members.map(async ({ id, pod }): Promise<MemberSample> => {
           const answer = await cluster.ask(pod)
           const isAnswered = typeof answer !== 'string'
           const [words, failure] = isAnswered ? [answer, undefined] : [undefined, answer]

@@ -10,7 +10,7 @@ import {
 } from '../../../lib/wire/top.ts'
 import type { CommandArgs, Result } from '../../command.ts'
 import { choiceOf, integerOf } from '../../given.ts'
-import { type MemberLoad, type Size, topText } from '../../top.ts'
+import { type MemberLoad, type TerminalSize, topText } from '../../top.ts'
 import { rankingLines } from '../../top-ranking.ts'
 import type { ToolWorld } from '../tool.ts'
 import { Screen } from './screen.ts'
@@ -22,7 +22,7 @@ const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
 /** With a longer interval, clients and paths are measured only during this much of its end. */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
-const ANY_SIZE: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
+const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 
 interface Frame {
   readonly members: readonly MemberLoad[]
@@ -85,7 +85,7 @@ export async function top(
   }
 }
 
-function textOf({ members, ranking, by }: Frame, size: Size): string {
+function textOf({ members, ranking, by }: Frame, size: TerminalSize): string {
   const lines = topText(members, size).split('\n')
   const more = rankingLines(ranking, by, size.columns, size.rows - lines.length)
   return [...lines, ...more.map(line => line.slice(0, size.columns))].join('\n')

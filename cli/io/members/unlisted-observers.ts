@@ -15,7 +15,7 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { reportedRole, zxidFrom } from '../../admin-answers.ts'
-import { behindOf, type EnsembleStatus, type MemberStatus } from '../../status.ts'
+import { type EnsembleStatus, type MemberStatus, transactionsBehind } from '../../status.ts'
 import { problemsOf } from './member-reports.ts'
 import { portFor } from './members.ts'
 
@@ -103,7 +103,7 @@ async function statusOf(
     role,
     isServing: role === 'observer',
     zxid: state.lastZxid,
-    behind: behindOf(zxidFrom(state.lastZxid), leaderZxid),
+    behind: transactionsBehind(zxidFrom(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
     refusal: undefined,
     ...(isAnswered && problemsOf(state, admin, id)),

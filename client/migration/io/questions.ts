@@ -11,7 +11,7 @@ import { ZkError } from '../../errors.ts'
 import type { ConnectOptions } from '../../io/connect.ts'
 import { inSession } from '../../io/short-session.ts'
 import { askWord, type TlsOptions } from '../../io/sockets.ts'
-import type { Failure, OldQuestions, OldSettings, OldState } from '../old-ensemble.ts'
+import type { OldQuestions, OldSettings, OldState, QueryFailure } from '../old-ensemble.ts'
 
 /**
  * How long to wait for an answer. Opening a session with TLS and SASL takes many round trips and a
@@ -57,7 +57,7 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
   }
 }
 
-function failureOf(error: unknown): Failure {
+function failureOf(error: unknown): QueryFailure {
   return { failure: messageOf(error) }
 }
 
@@ -65,7 +65,10 @@ function word(place: HostPort, text: string, tls?: TlsOptions): ReturnType<typeo
   return askWord({ ...place, address: place.host, name: printHostPort(place) }, text, tls)
 }
 
-async function askState(place: HostPort, tls: TlsOptions | undefined): Promise<OldState | Failure> {
+async function askState(
+  place: HostPort,
+  tls: TlsOptions | undefined,
+): Promise<OldState | QueryFailure> {
   const first = await word(place, 'srvr', tls)
   // The first handshake of a JVM is slow.
   const { text, reason } = first.text === '' && tls ? await word(place, 'srvr', tls) : first

@@ -12,7 +12,7 @@ export type Pointer = bigint | null
 export type Out<T> = [T]
 
 /** gss_buffer_desc that the library fills, and that must be released. */
-export interface Output {
+export interface OutputBuffer {
   length: number
   value: Pointer
 }
@@ -158,8 +158,8 @@ export class Library {
   }
 
   /** Calls `fill` with a buffer for the library. Returns a copy of the bytes in it. */
-  bytesOf(fill: (output: Output) => void): Buffer {
-    const output: Output = { length: 0, value: null }
+  bytesOf(fill: (output: OutputBuffer) => void): Buffer {
+    const output: OutputBuffer = { length: 0, value: null }
     try {
       fill(output)
       if (output.length === 0) return Buffer.alloc(0)

@@ -76,15 +76,15 @@ class Entry {
 }
 
 /** The result of one attempt for some services; `failure` is undefined if they have new tickets. */
-export type Report = (services: readonly string[], failure: string | undefined) => void
+export type TicketReport = (services: readonly string[], failure: string | undefined) => void
 
 export class Tickets {
   readonly #login: KerberosLogin
-  readonly #report: Report
+  readonly #report: TicketReport
   readonly #entries = new Map<string, Entry>()
 
   /** Throws KerberosError if the library is missing. */
-  constructor(login: KerberosLogin, report: Report = () => {}) {
+  constructor(login: KerberosLogin, report: TicketReport = () => {}) {
     library()
     this.#login = login
     this.#report = report

@@ -11,7 +11,7 @@ import { createSecureContext } from 'node:tls'
 import type { KubeConfig } from '@kubernetes/client-node'
 import { proxyFor } from './proxy.ts'
 
-export interface Account {
+export interface KubeAccount {
   readonly server: URL
   /**
    * Headers and certificates that authenticate a call. They may change between two calls. They may
@@ -35,7 +35,7 @@ export async function findAccount(
   env: Environment,
   nowMs: () => number,
   folder: string = POD_ACCOUNT,
-): Promise<Account> {
+): Promise<KubeAccount> {
   return podAccount(env, nowMs, folder) ?? (await configuredAccount(env))
 }
 
@@ -48,7 +48,7 @@ export function podAccount(
   env: Environment,
   nowMs: () => number,
   folder: string,
-): Account | undefined {
+): KubeAccount | undefined {
   const host = env['KUBERNETES_SERVICE_HOST']
   const token = join(folder, 'token')
   if (env['KUBECONFIG'] || host === undefined || !existsSync(token)) return undefined
@@ -73,7 +73,7 @@ export function podAccount(
  * Loads an account from a kubeconfig, with everything that kubectl supports: files, certificates,
  * login programs and proxies.
  */
-async function configuredAccount(env: Environment): Promise<Account> {
+async function configuredAccount(env: Environment): Promise<KubeAccount> {
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
   config.loadFromDefault()

@@ -6,7 +6,7 @@ import { defined } from '../../base/defined.ts'
 import { http, https } from '../../base/io/builtin-http.ts'
 import { withResolver } from '../../base/node-20.ts'
 import { type Answer, errorOf, KubeError } from '../errors.ts'
-import { type Account, identityOf } from './account.ts'
+import { identityOf, type KubeAccount } from './account.ts'
 import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
 
 /**
@@ -37,7 +37,7 @@ interface Call {
 }
 
 export class ApiServer {
-  readonly #account: Account
+  readonly #account: KubeAccount
   readonly #timeouts: Timeouts
   #agent: Agent | HttpAgent | undefined
   /** Connection options of the agent. When they change, a new agent is made. */
@@ -45,7 +45,7 @@ export class ApiServer {
   /** True once the API server has answered at least once. */
   hasAnswered: boolean = false
 
-  constructor(account: Account, timeouts: Timeouts) {
+  constructor(account: KubeAccount, timeouts: Timeouts) {
     this.#account = account
     this.#timeouts = timeouts
   }

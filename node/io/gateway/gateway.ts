@@ -24,7 +24,7 @@ import { inPackage } from '../package-root.ts'
 import { DashboardPages, PAGE_LOCATION } from './dashboard-pages.ts'
 import { LiveState } from './live-state.ts'
 import { MemberProbe } from './member-probe.ts'
-import { type Entry, PageLogin, type Refusal } from './page-login.ts'
+import { type LoginRefusal, type LoginResult, PageLogin } from './page-login.ts'
 import { ZnodeRest } from './znode-rest.ts'
 
 /** Limit for one message. A request may span several messages. */
@@ -178,7 +178,7 @@ export class Gateway {
   }
 
   /** Admits requests from pages of this member, after the log-in if there is one. */
-  #admit(request: IncomingMessage): Entry {
+  #admit(request: IncomingMessage): LoginResult {
     const reason = originRefusal(request, this.#names, this.#login !== undefined, this.#proxyNames)
     if (reason !== undefined) return { refusal: { status: 403, reason }, headers: {} }
     const entry = this.#login?.check(request) ?? { headers: {} }
@@ -238,7 +238,7 @@ function answerPings(opened: WebSocket): void {
   opened.on('error', () => {})
 }
 
-function answerRefused(response: ServerResponse, { status, reason }: Refusal): void {
+function answerRefused(response: ServerResponse, { status, reason }: LoginRefusal): void {
   response.req.resume()
   response.writeHead(status, { 'Content-Type': 'text/plain; charset=utf-8' }).end(`${reason}\n`)
 }
@@ -247,7 +247,7 @@ function refuse(
   socket: Duplex,
   status: number,
   reason: string,
-  headers: Entry['headers'] = {},
+  headers: LoginResult['headers'] = {},
 ): void {
   // An import would load the fetch client too (see http-listen.ts).
   const { STATUS_CODES } = process.getBuiltinModule('node:http')

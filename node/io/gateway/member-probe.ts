@@ -16,10 +16,10 @@ import {
 import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
-  type Counts,
   countsOf,
   type KnownMember,
-  memberOf,
+  liveMemberOf,
+  type RequestCounts,
   roleOfMode,
   silentMember,
 } from '../../../lib/wire/live-member.ts'
@@ -50,7 +50,7 @@ export class MemberProbe {
   readonly #links: ReadonlyMap<number, string>
   readonly #observers = new ObserverReports(systemClock)
   /** The last two counts of each member, older first. */
-  readonly #counts = new Map<number, readonly Counts[]>()
+  readonly #counts = new Map<number, readonly RequestCounts[]>()
   /**
    * Members whose answer is outstanding, and whether to ask again then, because it may be outdated.
    */
@@ -221,14 +221,14 @@ export class MemberProbe {
   #stateOf(known: KnownMember, answers: AdminAnswers): Member {
     const now = countsOf(answers.monitor, systemClock.monotonicMs())
     const counts = this.#counts.get(known.id) ?? []
-    const ageMs = ({ atMs }: Counts): number => (now?.atMs ?? 0) - atMs
+    const ageMs = ({ atMs }: RequestCounts): number => (now?.atMs ?? 0) - atMs
     const before = counts.findLast(each => ageMs(each) >= RATE_MIN_MS && ageMs(each) <= RATE_MAX_MS)
     const last = counts.at(-1)
     if (now !== undefined && (last === undefined || ageMs(last) >= RATE_MIN_MS)) {
       this.#counts.set(known.id, [...counts.slice(-1), now])
     }
     const admin = this.#links.get(known.id) ?? known.admin
-    return this.#withLead(memberOf({ ...known, admin }, answers, before, now))
+    return this.#withLead(liveMemberOf({ ...known, admin }, answers, before, now))
   }
 
   /**

@@ -12,19 +12,19 @@ import { systemClock } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
 import { isSameSecret } from '../http/secrets.ts'
 
-export interface Refusal {
+export interface LoginRefusal {
   readonly status: number
   readonly reason: string
 }
 
-export interface Entry {
+export interface LoginResult {
   /** Why the request is refused, or undefined if it is allowed. */
-  readonly refusal?: Refusal
+  readonly refusal?: LoginRefusal
   /** Headers for the response. */
   readonly headers: Readonly<Record<string, string>>
 }
 
-const UNKNOWN: Entry = {
+const UNKNOWN: LoginResult = {
   refusal: { status: 401, reason: 'log in to see the dashboard' },
   headers: { 'WWW-Authenticate': 'Basic realm="zkcluster dashboard", charset="UTF-8"' },
 }
@@ -47,7 +47,7 @@ export class PageLogin {
    * Reads the files for each request, so that a new password takes effect at once and invalidates
    * old cookies.
    */
-  check(request: Pick<IncomingMessage, 'headers' | 'socket'>): Entry {
+  check(request: Pick<IncomingMessage, 'headers' | 'socket'>): LoginResult {
     const { headers, socket } = request
     const expected = this.#read()
     if (expected === undefined) {

@@ -2,7 +2,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import { isLoopback } from '../../../lib/wire/config-string.ts'
-import { RateLimiter, REMOTE_CHANGE_INTERVAL_MS } from '../../admin/rate-limiter.ts'
+import { IntervalLimiter, REMOTE_CHANGE_INTERVAL_MS } from '../../admin/rate-limiter.ts'
 import type { AdminView, Authorization } from '../../admin/view.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import {
@@ -42,7 +42,7 @@ const REFUSALS: Readonly<Record<Authorization, Refusal | undefined>> = {
 export class AdminGuard {
   readonly #options: AdminGuardOptions
   readonly #names: OwnNames
-  readonly #limiters = new Map<string, RateLimiter>()
+  readonly #limiters = new Map<string, IntervalLimiter>()
 
   constructor(options: AdminGuardOptions) {
     this.#options = options
@@ -83,7 +83,7 @@ export class AdminGuard {
     if (this.isLocal(request)) return undefined
     let limiter = this.#limiters.get(name)
     if (limiter === undefined) {
-      limiter = new RateLimiter(REMOTE_CHANGE_INTERVAL_MS)
+      limiter = new IntervalLimiter(REMOTE_CHANGE_INTERVAL_MS)
       this.#limiters.set(name, limiter)
     }
     if (limiter.tryUse(nowMs)) return undefined

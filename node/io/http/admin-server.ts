@@ -17,7 +17,7 @@ import {
   SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
-import { RateLimiter } from '../../admin/rate-limiter.ts'
+import { IntervalLimiter } from '../../admin/rate-limiter.ts'
 import { SHED, SHED_BODY_MAX_BYTES, SHED_NAMES, shedConnections } from '../../admin/shed-command.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { type GatewayAddress, startWithGateway } from '../gateway/gateway-port.ts'
@@ -70,7 +70,7 @@ const ALLOWED_METHODS = 'GET, HEAD, POST, OPTIONS'
 class AdminHttp {
   readonly #options: AdminServerOptions
   readonly #guard: AdminGuard
-  readonly #limiters: Readonly<Record<SnapshotCommand, RateLimiter>>
+  readonly #limiters: Readonly<Record<SnapshotCommand, IntervalLimiter>>
 
   constructor(options: AdminServerOptions) {
     this.#options = options
@@ -78,8 +78,8 @@ class AdminHttp {
     const intervalMs = options.view.snapshots.rateLimiterIntervalMs
     this.#limiters = {
       // Apache reads this interval as microseconds, and backup tools rely on the effect.
-      snapshot: new RateLimiter(intervalMs / 1000),
-      restore: new RateLimiter(intervalMs),
+      snapshot: new IntervalLimiter(intervalMs / 1000),
+      restore: new IntervalLimiter(intervalMs),
     }
   }
 

@@ -1,5 +1,5 @@
 /** Measures what each client makes the member hold, and whether the client reads its output. */
-import { hasBuffers, STALLED_MS, type Usage } from './policy.ts'
+import { hasBuffers, type MemoryUsage, STALLED_MS } from './policy.ts'
 import type { SocketQueues } from './system-memory.ts'
 
 /** A client connection, or an HTTP connection with an answer that is being sent. */
@@ -32,7 +32,7 @@ export interface Holder {
 }
 
 /** The usage of one holder at the last review. */
-export class Holding implements Usage {
+export class Holding implements MemoryUsage {
   readonly holder: Holder
   readonly address: string
   baseBytes = 0
@@ -41,7 +41,7 @@ export class Holding implements Usage {
   replyBytes = 0
   kernelBytes = 0
   stillMs = 0
-  reader: Usage['reader'] = 'unknown'
+  reader: MemoryUsage['reader'] = 'unknown'
   /** All output that the kernel has taken, and what it still had of that when we last looked. */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined

@@ -7,14 +7,14 @@ import {
   type Decision,
   decide,
   type Measurements,
+  type MemoryUsage,
   SMALL_OUTPUT_BYTES,
   STALLED_MS,
-  type Usage,
 } from './policy.ts'
 
 const MIB = 1 << 20
 const SEEDS = 1500
-const BYSTANDER: Usage = {
+const BYSTANDER: MemoryUsage = {
   address: 'bystander',
   hasSession: true,
   baseBytes: 10 << 10,
@@ -26,14 +26,14 @@ const BYSTANDER: Usage = {
   reader: 'unknown',
 }
 
-const retained = (each: Usage) => each.baseBytes + each.watchBytes
-const output = (each: Usage) => each.replyBytes + each.kernelBytes
-const held = (each: Usage) => retained(each) + each.requestBytes + output(each)
-const sum = (all: readonly Usage[], of: (each: Usage) => number) =>
+const retained = (each: MemoryUsage) => each.baseBytes + each.watchBytes
+const output = (each: MemoryUsage) => each.replyBytes + each.kernelBytes
+const held = (each: MemoryUsage) => retained(each) + each.requestBytes + output(each)
+const sum = (all: readonly MemoryUsage[], of: (each: MemoryUsage) => number) =>
   all.reduce((bytes, each) => bytes + of(each), 0)
 
 /** A few groups of similar clients, with sizes of every order of magnitude. */
-function anyMeasurements(random: TestRandom): Measurements<Usage> {
+function anyMeasurements(random: TestRandom): Measurements<MemoryUsage> {
   const shares = memoryShares(testConfig(), random.pick([256, 512, 1024]) * MIB)
   const size = () => (random.oneIn(2) ? 1 : 2 ** (8 + random.int(16)))
   const clients = [BYSTANDER]
@@ -65,9 +65,9 @@ function anyMeasurements(random: TestRandom): Measurements<Usage> {
   }
 }
 
-interface Case extends Decision<Usage> {
-  readonly measured: Measurements<Usage>
-  readonly left: readonly Usage[]
+interface Case extends Decision<MemoryUsage> {
+  readonly measured: Measurements<MemoryUsage>
+  readonly left: readonly MemoryUsage[]
 }
 
 const CASES = Array.from({ length: SEEDS }, (_, i): Case => {
@@ -145,7 +145,7 @@ property(
   ({ largeReads }) => largeReads !== 'served',
   ({ measured }) => {
     const stalled = measured.clients.map(
-      (each): Usage => ({ ...each, reader: 'stalled', stillMs: STALLED_MS }),
+      (each): MemoryUsage => ({ ...each, reader: 'stalled', stillMs: STALLED_MS }),
     )
     let clients = stalled
     for (;;) {
@@ -158,7 +158,10 @@ property(
 )
 
 /** Beside the full tree, clients have 8 MiB. The process should stay 16 MiB below its limit. */
-function decided(clients: readonly Partial<Usage>[], more: Partial<Measurements<Usage>> = {}) {
+function decided(
+  clients: readonly Partial<MemoryUsage>[],
+  more: Partial<Measurements<MemoryUsage>> = {},
+) {
   const none = { ...BYSTANDER, baseBytes: 0, watchBytes: 0, requestBytes: 0, replyBytes: 0 }
   return decide({
     shares: memoryShares(testConfig(), 64 * MIB),
@@ -172,7 +175,7 @@ function decided(clients: readonly Partial<Usage>[], more: Partial<Measurements<
 }
 
 test('clients get what the tree and the process leave, and at least half of their share', () => {
-  const maxMib = (more: Partial<Measurements<Usage>>) =>
+  const maxMib = (more: Partial<Measurements<MemoryUsage>>) =>
     decided([{ baseBytes: MIB }], more).maxBytes / MIB
   assert.equal(maxMib({ dataBytes: 3 * MIB }), 13)
   assert.equal(maxMib({ dataBytes: 15 * MIB }), 4)
@@ -201,12 +204,12 @@ test('growing output is streamed, then delayed, then stopped, wherever it waits'
   assert.equal(decided([{ watchBytes: 4 * MIB }]).replyMaxBytes, MIB)
 })
 
-const crowd = (mib: number, more: Partial<Usage> = {}) =>
+const crowd = (mib: number, more: Partial<MemoryUsage> = {}) =>
   Array.from({ length: mib }, () => ({ address: 'crowd', baseBytes: MIB, ...more }))
 
 const DROPS: Record<
   string,
-  readonly [Partial<Usage>[], dropped: number[], Partial<Measurements<Usage>>?]
+  readonly [Partial<MemoryUsage>[], dropped: number[], Partial<Measurements<MemoryUsage>>?]
 > = {
   'the largest holder of watches': [[{ watchBytes: 3 * MIB }, { watchBytes: 4 * MIB }], [1]],
   'the newest of a crowd, until there is some slack': [
@@ -254,7 +257,7 @@ test('only the cause of a shortage is refused watches, sessions or connections',
   assert.deepEqual([...admission.exemptFromWatchLimit], ['crowd'])
   assert.equal(admission.wantedBytes, 1.6 * MIB)
   assert.equal(decided(crowd(5)).admission.watchesMaxBytes, MIB)
-  const refused = (clients: Partial<Usage>[]) => {
+  const refused = (clients: Partial<MemoryUsage>[]) => {
     const { refusedSessions, refusedConnections } = decided(clients).admission
     return [refusedSessions.has('crowd'), refusedConnections.has('crowd')]
   }

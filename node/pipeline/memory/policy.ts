@@ -47,7 +47,7 @@ const TRIVIAL_BYTES: number = 4 << 10
 const AGE_STEP_MS = 250
 
 /** What one client makes the member hold. */
-export interface Usage {
+export interface MemoryUsage {
   readonly address: string
   readonly hasSession: boolean
   readonly baseBytes: number
@@ -63,7 +63,7 @@ export interface Usage {
   readonly reader: 'reading' | 'stalled' | 'unknown'
 }
 
-export interface Measurements<Client extends Usage> {
+export interface Measurements<Client extends MemoryUsage> {
   readonly shares: MemoryShares
   readonly unreadMaxBytes: number
   /** The tree and the sessions. */
@@ -84,7 +84,7 @@ export interface Drop<Client> {
 }
 
 /** Who gets further watches, sessions and connections. */
-export interface Admission {
+export interface MemoryAdmission {
   /** When all watches need this much, a client may only hold `clientWatchesMaxBytes`. */
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
@@ -110,14 +110,16 @@ export interface Decision<Client> {
   readonly replyMaxBytes: number
   /** Above this, disconnecting further clients would free their output too late. */
   readonly pinnedMaxBytes: number
-  readonly admission: Admission
+  readonly admission: MemoryAdmission
   /** The process has used up half of the margin between `safeBytes` and its limit. */
   readonly isCritical: boolean
   /** The decision holds until clients have added this much. */
   readonly creditBytes: number
 }
 
-export function decide<Client extends Usage>(measured: Measurements<Client>): Decision<Client> {
+export function decide<Client extends MemoryUsage>(
+  measured: Measurements<Client>,
+): Decision<Client> {
   const { excessBytes, pinnedBytes, shares, unreadMaxBytes } = measured
   const clients = new Clients(measured.clients)
   const smallBytes = shares.clientBytes * SMALL_PART
@@ -169,13 +171,13 @@ export function decide<Client extends Usage>(measured: Measurements<Client>): De
   }
 }
 
-export function hasBuffers(client: Usage): boolean {
+export function hasBuffers(client: MemoryUsage): boolean {
   return BYTES.buffers(client) > TRIVIAL_BYTES
 }
 
 type Kind = 'retained' | 'output' | 'buffers' | 'unread' | 'stalled' | 'all'
 
-const BYTES: Readonly<Record<Kind, (client: Usage) => number>> = {
+const BYTES: Readonly<Record<Kind, (client: MemoryUsage) => number>> = {
   /** What stays until the connection ends. */
   retained: client => client.baseBytes + client.watchBytes,
   output: client => client.replyBytes + client.kernelBytes,
@@ -187,7 +189,7 @@ const BYTES: Readonly<Record<Kind, (client: Usage) => number>> = {
 }
 
 /** The clients that stay connected, and what they hold together. */
-class Clients<Client extends Usage> {
+class Clients<Client extends MemoryUsage> {
   readonly drops: Drop<Client>[] = []
   readonly sums = { retained: 0, output: 0, unread: 0, stalled: 0, all: 0 }
   left: readonly Client[]
@@ -229,7 +231,7 @@ class Clients<Client extends Usage> {
  * Those that have held most for longest come first, so that a client in the middle of one large
  * request does not outrank stalled ones. Watches above `giantBytes` count as stalled buffers.
  */
-function byBuffers<Client extends Usage>(
+function byBuffers<Client extends MemoryUsage>(
   all: readonly Client[],
   kind: Kind,
   giantBytes: number = Number.POSITIVE_INFINITY,
@@ -248,7 +250,10 @@ function byBuffers<Client extends Usage>(
  * The small sessions of an address count together, and come first only if a large session is minor
  * beside them. Among small sessions of about the same size, the newest comes first.
  */
-function byRetained<Client extends Usage>(all: readonly Client[], smallBytes: number): Client[] {
+function byRetained<Client extends MemoryUsage>(
+  all: readonly Client[],
+  smallBytes: number,
+): Client[] {
   const small = all.filter(client => client.watchBytes <= smallBytes)
   const sizeClass = (client: Client): number =>
     Math.floor(client.watchBytes / (smallBytes * MINOR_PART))
@@ -267,7 +272,11 @@ function descending<T>(all: readonly T[], rankOf: (each: T) => number): T[] {
   return all.filter(each => rankOf(each) > 0).sort((a, b) => rankOf(b) - rankOf(a))
 }
 
-function admit({ left, sums }: Clients<Usage>, maxBytes: number, smallBytes: number): Admission {
+function admit(
+  { left, sums }: Clients<MemoryUsage>,
+  maxBytes: number,
+  smallBytes: number,
+): MemoryAdmission {
   let watchesBytes = 0
   let largestBytes = 0
   let ofSmallBytes = 0
@@ -304,7 +313,7 @@ interface AddressSums {
   sessionlessBytes: number
 }
 
-function byAddress(clients: readonly Usage[]): AddressSums[] {
+function byAddress(clients: readonly MemoryUsage[]): AddressSums[] {
   const all = new Map<string, AddressSums>()
   for (const { address, baseBytes, hasSession, watchBytes } of clients) {
     const sums = all.get(address) ?? { address, watchBytes: 0, baseBytes: 0, sessionlessBytes: 0 }

@@ -12,7 +12,7 @@ import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import type { Restored } from '../../../archive/io/data-directory.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
-import { dataOf, keyOf } from '../../../archive/names.ts'
+import { keyOf, snapshotOfCopy } from '../../../archive/names.ts'
 import type { Store } from '../../../archive/store.ts'
 import { logEntries, txnOf } from '../../../cli/disk/log-entries.ts'
 import { connect, op } from '../../../client/io/index.ts'
@@ -113,7 +113,7 @@ async function checkApacheOpensCopy(store: Store, folder: string): Promise<void>
   const local = await openStore(folder, {})
   await local.write(
     `copy/version-2/snapshot.${hex(copy.zxid).slice(2)}.gz`,
-    store.read(keyOf(dataOf(copy))),
+    store.read(keyOf(snapshotOfCopy(copy))),
   )
   const server = await startServer('apache', { dataDir: join(folder, 'copy') })
   try {

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import type { Report } from '../../../cli/doctor/report.ts'
-import type { Usage } from '../../../cli/du.ts'
+import type { SubtreeUsage } from '../../../cli/du.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect, op } from '../../../client/io/index.ts'
 import { adler32 } from '../../../lib/base/adler32.ts'
@@ -108,7 +108,7 @@ for (const kind of serverKinds()) {
     ])
 
     const live = await typed(at, ['cd /app', 'du --json'])
-    const usage = JSON.parse(live.out) as Usage
+    const usage = JSON.parse(live.out) as SubtreeUsage
     assert.equal(usage.znodes, 903, live.err)
     assert.deepEqual(usage.values, [{ path: '/app/blob', bytes: 300_000 }])
     assert.deepEqual(usage.childLists[0], { path: '/app/wide', children: 900, bytes: 900_088 })

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
-import { loadsOf, type Sample } from '../../../cli/top.ts'
+import { loadsOf, type MemberSample } from '../../../cli/top.ts'
 import type { AdminAnswers } from '../../../lib/wire/admin-answers.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
@@ -115,7 +115,7 @@ suite('our command line', { cfg: CFG }, item => {
       const { text } = await http(server.adminPort, `/commands/${command}`)
       return JSON.parse(text) as AdminAnswers['monitor']
     }
-    const sample = async (atMs: number): Promise<Sample> => {
+    const sample = async (atMs: number): Promise<MemberSample> => {
       const words = { monitor: await ask('monitor'), zabState: await ask('zabstate') }
       return { atMs, id: 1, server: 'zk', srvr: '', failure: undefined, words }
     }

@@ -1,6 +1,6 @@
 /** The properties of an archive. They use only what a user sees: statuses, restores and objects. */
 import { ArchiveError } from '../../../../archive/errors.ts'
-import type { State } from '../../../../archive/history.ts'
+import type { PastState } from '../../../../archive/history.ts'
 import { ArchiveHistory } from '../../../../archive/io/archive-history.ts'
 import { NEWEST, type Target, timeText } from '../../../../archive/target.ts'
 import type { ArchiverStatus } from '../../../../lib/wire/archiver-status.ts'
@@ -64,7 +64,7 @@ export class Checker {
   }
 
   /** The state, or the refusal. */
-  async restore(target: Target, timeline?: string): Promise<State | string> {
+  async restore(target: Target, timeline?: string): Promise<PastState | string> {
     this.restores++
     const history = new ArchiveHistory(this.#bucket.open(), { timeline }, () => {})
     return await history.stateAt(target).catch((error: unknown) => {
@@ -94,7 +94,7 @@ export class Checker {
   }
 
   /** A successor begins now. */
-  keepForOneWindow({ timeline, database }: State): void {
+  keepForOneWindow({ timeline, database }: PastState): void {
     const target = { kind: 'zxid', zxid: database.lastZxid } as const
     const untilMs = trueMs() + RETENTION_MS
     this.#due.push({ timeline, target, digest: database.tree.digest, untilMs })
@@ -106,7 +106,7 @@ export class Checker {
     ensemble: SimEnsemble,
     zxid: bigint,
     timeline?: string,
-  ): Promise<State | undefined> {
+  ): Promise<PastState | undefined> {
     const state = await this.restore(NEWEST, timeline)
     const isRight = ensemble.moments.some(
       each => each.zxid >= zxid && each.digest === digestOf(state),
@@ -152,10 +152,10 @@ export function reportsLoss({ message }: ArchiverStatus): boolean {
   return message.includes('lost before they expired')
 }
 
-function digestOf(state: State | string): bigint | undefined {
+function digestOf(state: PastState | string): bigint | undefined {
   return typeof state === 'string' ? undefined : state.database.tree.digest
 }
 
-function textOf(state: State | string): string {
+function textOf(state: PastState | string): string {
   return typeof state === 'string' ? state : `${hex(state.database.lastZxid)} of ${state.timeline}`
 }

@@ -1,5 +1,5 @@
 /** One archive, its production ensemble, and the steps of which the episodes are made. */
-import type { State } from '../../../../archive/history.ts'
+import type { PastState } from '../../../../archive/history.ts'
 import { newDatabase } from '../../../../archive/replay.ts'
 import { epochOf, makeZxid, unseenEpoch } from '../../../../lib/wire/ids.ts'
 import type { Database } from '../../../../node/tree/database.ts'
@@ -85,7 +85,7 @@ export class Stage {
   }
 
   /** What `zk restore` gives without options. It must be the newest state of this ensemble. */
-  async restore(ensemble: SimEnsemble): Promise<State> {
+  async restore(ensemble: SimEnsemble): Promise<PastState> {
     const state = await this.checker.expectNewest('descent', ensemble, this.#archived)
     if (state === undefined) throw new DeadEnd()
     return state
