@@ -15,7 +15,7 @@ import { writeZnodes } from './transfer.ts'
 import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
-/** Raising a sequence counter by this much takes minutes. */
+/** The default limit for raising a sequence counter. This many steps take minutes. */
 export const STEPS_MAX = '10000000'
 
 async function write(job: Job, source: Source, { flags, values }: CommandArgs): Promise<Result> {
@@ -54,14 +54,14 @@ async function exportSubtree(
 }
 
 interface Place {
-  /** Undefined: this ensemble. */
+  /** The servers of another ensemble, or undefined for this one. */
   readonly servers: string | undefined
   readonly path: string
-  /** The user has named only servers. */
+  /** True if the user has named only servers, without a path. */
   readonly isBare: boolean
 }
 
-/** `/path` or `./path` in this ensemble, or `host:port,host:port/path` in another one. */
+/** Parses `/path` or `./path` for this ensemble, and `host:port,host:port/path` for another one. */
 function placeOf(text: string, here: string | undefined): Place {
   const isHere = /^(\/|\.\.?(\/|$))/.test(text)
   const [, servers, rest] = /^([^/]*:\d+[^/]*)(\/.*)?$/s.exec(isHere ? '' : text) ?? []
@@ -81,7 +81,10 @@ function checked(path: string): string {
   return path
 }
 
-/** The second path of `cp` is the copy itself. Users of the shell's `cp` expect a folder there. */
+/**
+ * Refuses a copy that would spill its children into `/`. The second path of `cp` names the copy
+ * itself, but users of the shell's `cp` expect it to be a folder.
+ */
 function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return
   const isChroot = to.servers === undefined && zk.chroot !== ''
@@ -116,7 +119,10 @@ async function copy(given: CommandArgs, world: World): Promise<Result> {
   return await write({ ...world, zk: target }, moved(batches, from.path, to.path), given)
 }
 
-/** Only within one ensemble: another address could lead to the same znodes, which would be lost. */
+/**
+ * Moves a subtree within one ensemble. Moving to another address isn't allowed, because it could
+ * lead to the same znodes, which would then be lost.
+ */
 async function move(given: CommandArgs, world: World): Promise<Result> {
   const { zk } = world
   const [from = '', to = ''] = given.words.map(word => {

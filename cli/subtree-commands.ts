@@ -10,7 +10,7 @@ import type { Command, CommandArgs, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
 
-/** Without recursion, because a tree may have thousands of levels. */
+/** Draws a tree as lines. It doesn't recurse, because a tree may have thousands of levels. */
 function drawn(top: Branch): readonly string[] {
   const lines: string[] = []
   const open = [{ branch: top, line: shownName(top.path), indent: '' }]
@@ -29,7 +29,10 @@ function drawn(top: Branch): readonly string[] {
   return lines
 }
 
-/** `*` matches any text. The time is linear in the length of the name. */
+/**
+ * Whether a name matches a pattern in which `*` stands for any text. It takes time linear in the
+ * length of the name.
+ */
 export function matches(name: string, pattern: string): boolean {
   const [first = '', ...rest] = pattern.split('*')
   const last = rest.pop()

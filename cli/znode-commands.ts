@@ -19,10 +19,13 @@ import { flag, valued } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 import { confirmDelete } from './subtree-commands.ts'
 
-/** Servers store 40 bits. */
+/** The longest TTL, because servers store it in 40 bits. */
 const TTL_MS_MAX = 0xff_ffff_ffff
 
-/** `get path watch`: the syntax of ZooKeeper 3.4, which scripts still use. */
+/**
+ * Whether the user asks for a watch. It also accepts `get path watch`, the syntax of ZooKeeper 3.4
+ * that scripts still use.
+ */
 function isWatching(name: string, { words, flags }: CommandArgs, { note }: World): boolean {
   if (words.length < 2) return flags.has('w')
   const options = name === 'get' ? '[-s] [-w]' : '[-w]'

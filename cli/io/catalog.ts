@@ -68,7 +68,7 @@ const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
 
 export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()
 
-/** Sorted by name. */
+/** All forms of all commands, sorted by name. */
 export const FORMS: readonly Form[] = COMMAND_NAMES.flatMap(formsOf)
 
 export function formsOf(name: string): readonly Form[] {

@@ -39,7 +39,9 @@ export const START_OPTIONS: Options = {
 
 export interface Settings {
   readonly server: string
-  /** The user named `server` in this call. It is neither the default nor from ZK_SERVER. */
+  /**
+   * True if the user named `server` in this call, rather than relying on the default or ZK_SERVER.
+   */
   readonly isNamed?: boolean
   readonly options: ConnectOptions
 }
@@ -48,7 +50,7 @@ type Environment = Readonly<Record<string, string | undefined>>
 
 const DEFAULT_SERVER = 'localhost:2181'
 const TIMEOUT_MS = '30000'
-/** Short, because scripts retry until a server is up. */
+/** The timeout for connecting. It is short, because scripts retry until a server is up. */
 const CONNECT_MS = 5000
 
 /** Throws CommandError if a named file or value cannot be used. */
@@ -126,7 +128,7 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
       path,
       password: password === undefined ? undefined : new Secret(password),
       passwordPath: valueOf('passwordPath'),
-      // Only a default: the real type is detected from the first bytes.
+      // This is only a default, because the real type is detected from the first bytes.
       type: 'PEM',
     }
   }
@@ -144,7 +146,10 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
   }
 }
 
-/** Like members and zkCli.sh, tries every authority with the right name. OpenSSL tries one. */
+/**
+ * Trusts these CAs. Like members and zkCli.sh, it tries every CA with a matching name, whereas
+ * OpenSSL tries only one.
+ */
 function trustIn(certificates: readonly string[]): TlsOptions {
   const authorities = certificates.map(pem => new X509Certificate(pem))
   return {
@@ -159,7 +164,7 @@ function trustIn(certificates: readonly string[]): TlsOptions {
   }
 }
 
-/** A section of the JAAS file comes before ZK_KERBEROS. */
+/** Reads the SASL settings. A section in the JAAS file takes precedence over ZK_KERBEROS. */
 function saslOf(
   properties: ReadonlyMap<string, string>,
   env: Environment,
@@ -183,7 +188,9 @@ function saslOf(
   return source === undefined ? {} : { kerberos: { ...source, ...serviceOf(properties) } }
 }
 
-/** `true`: the user's ticket cache. `[principal:]/path`: a keytab. */
+/**
+ * Parses ZK_KERBEROS, where `true` means the user's ticket cache and `[principal:]/path` a keytab.
+ */
 function ticketSourceOf(text: string = ''): KerberosOptions | undefined {
   if (text === '' || text === 'false') return undefined
   if (text === 'true') return {}
@@ -196,7 +203,7 @@ function ticketSourceOf(text: string = ''): KerberosOptions | undefined {
 /** Reads the properties with which Apache's client names the server's principal. */
 function serviceOf(properties: ReadonlyMap<string, string>): KerberosOptions {
   const configPath = properties.get('java.security.krb5.conf')
-  // The library takes its configuration only from there.
+  // The Kerberos library only accepts its configuration path from this variable.
   if (configPath !== undefined) process.env['KRB5_CONFIG'] = configPath
   const service = properties.get('zookeeper.sasl.client.username') ?? 'zookeeper'
   const principal = properties.get('zookeeper.server.principal') ?? `${service}/_HOST`

@@ -14,7 +14,7 @@ import type { Tool } from './tool.ts'
 
 const STATUS_POLL_MS = 500
 
-/** One port for all members, or one for each. */
+/** Reads the AdminServer ports, either one for all members or one for each. */
 function adminPortsOf({ values }: CommandArgs): readonly number[] | undefined {
   const ports = values.get('admin-port')?.split(',')
   return ports?.map(port => integerOf('--admin-port', port, 1, 0xffff))

@@ -3,26 +3,29 @@
  * implementations, and the simulator has its own.
  */
 
-/** Time. Wall-clock time is for what clients see (ctime, mtime); everything else is monotonic. */
+/**
+ * The source of time. Wall-clock time is for what clients see (ctime, mtime); everything else is
+ * monotonic.
+ */
 export interface Clock {
-  /** Milliseconds since 1970, may jump. */
+  /** Milliseconds since 1970. The value may jump in either direction. */
   wallMs(): number
-  /** Milliseconds since an arbitrary start, never goes back; with fractions. */
+  /** Milliseconds since an arbitrary start, with fractions. The value never goes back. */
   monotonicMs(): number
 }
 
 /** Random numbers. */
 export interface Random {
-  /** An integer, 0 <= n < below; `below` is at most 2^31. */
+  /** Returns an integer with 0 <= n < below. `below` must be at most 2^31. */
   int(below: number): number
 }
 
-/** A running alarm; cancelling twice is harmless. */
+/** A pending timer. Cancelling it twice is harmless. */
 export interface Alarm {
   cancel(): void
 }
 
-/** Calls back later, on the same thread, never synchronously. */
+/** Schedules callbacks. They run on the same thread, and never synchronously. */
 export interface Timers {
   after(ms: number, callback: () => void): Alarm
   every(ms: number, callback: () => void): Alarm
@@ -68,7 +71,10 @@ export interface Hash {
   digest(algorithm: DigestAlgorithm, bytes: Uint8Array): Uint8Array
 }
 
-/** CRC-32 of the bytes whose CRC-32 is `before` (0: none) followed by `bytes`; unsigned. */
+/**
+ * Continues an unsigned CRC-32 over `bytes`. `before` is the CRC of the preceding bytes, or 0 at
+ * the start.
+ */
 export type Crc32 = (bytes: Uint8Array, before: number) => number
 
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error'

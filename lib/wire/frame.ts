@@ -1,16 +1,16 @@
 import { borrowBuffer, returnBuffer } from './frame-buffers.ts'
 import { intAt } from './reader.ts'
 
-/** Implemented by the owner of a connection. */
+/** Receives the frames of a connection. */
 export interface FrameHandler {
   /**
-   * A complete frame: bytes[start, end), without its length. The bytes are only valid during the
-   * call. False: stop cutting, and keep the rest until `resume`.
+   * Handles a complete frame in bytes[start, end), without its length field. The bytes are valid
+   * only during the call. Return false to pause until `resume`.
    */
   frame(bytes: Uint8Array, start: number, end: number): boolean
   /**
-   * An invalid length. `bytes` is the length and everything that arrived with it. False: the
-   * connection is over. True: the handler waits for more bytes, because it is a four-letter word.
+   * Handles an invalid length field. `bytes` has that field and everything that arrived with it.
+   * Return false to end the connection, or true to wait for more bytes, as for a four-letter word.
    */
   badLength(length: number, bytes: Uint8Array): boolean
 }
@@ -28,7 +28,7 @@ export class FrameCutter {
   #keptLength = 0
   #paused = false
   #over = false
-  /** The handler is reading `#kept`, so no other cutter may get that buffer yet. */
+  /** True while the handler is reading `#kept`, so no other cutter may get that buffer yet. */
   #isCuttingKept = false
 
   constructor(handler: FrameHandler, maxLength: number) {
@@ -48,13 +48,16 @@ export class FrameCutter {
     return this.#kept.subarray(0, this.#keptLength)
   }
 
-  /** The owner reads the incomplete frame itself. The next `push` begins with another frame. */
+  /**
+   * Drops the incomplete frame, because the owner reads it by other means. The next `push` must
+   * start with a new frame.
+   */
   dropWaiting(): void {
     if (!this.#isCuttingKept) this.#replaceKept(EMPTY)
     this.#keptLength = 0
   }
 
-  /** Cuts nothing until `resume`. */
+  /** True while no frames are cut, until `resume` is called. */
   get isPaused(): boolean {
     return this.#paused
   }
@@ -92,7 +95,8 @@ export class FrameCutter {
   }
 
   /**
-   * Number of missing bytes of the incomplete frame or of its length. Infinite: an invalid length.
+   * How many bytes are needed to complete the frame or its length field. Infinity if the length is
+   * invalid.
    */
   #lacking(): number {
     if (this.#keptLength < 4) return 4 - this.#keptLength
@@ -113,7 +117,7 @@ export class FrameCutter {
     if (this.#keptLength > 0 && !this.#over) this.#cutKept()
   }
 
-  /** The connection is over: drops the buffered bytes, and cuts no more frames. */
+  /** Drops the buffered bytes and stops cutting frames, when the connection has ended. */
   close(): void {
     this.#over = true
     this.dropWaiting()
@@ -167,7 +171,7 @@ export class FrameCutter {
     this.#keptLength = needed
   }
 
-  /** A buffer with room for the rest of the frame that begins with `head`, if that is affordable. */
+  /** A buffer with room for the rest of the frame that begins with `head`, if one is available. */
   #bufferFor(needed: number, head: Uint8Array): Uint8Array {
     const size = head.length < 4 ? -1 : intAt(head, 0)
     const claimed = size >= 0 && size <= this.#maxLength ? size + 4 : 0

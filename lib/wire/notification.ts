@@ -1,6 +1,6 @@
 /**
- * Election messages (quorum.md "Election frames" and "Notifications"): not Jute, but framed by an
- * int length.
+ * Election messages (quorum.md "Election frames" and "Notifications"). They aren't Jute records,
+ * but each is preceded by its length.
  */
 import { type DiskReport, readDiskReport, writeDiskReport } from './disk-report.ts'
 import { type Zxid, zxid } from './ids.ts'
@@ -12,18 +12,18 @@ import { Writer } from './writer.ts'
 export const SenderState = { looking: 0, following: 1, leading: 2, observing: 3 } as const
 export type SenderState = (typeof SenderState)[keyof typeof SenderState]
 
-/** Leader, zxid and epoch of a member without a vote. */
+/** The value that a member without a vote sends as leader, zxid and epoch. */
 export const NO_VOTE: bigint = -0x8000_0000_0000_0000n
 
-/** The format that this member writes: with a configuration. */
+/** The format version that this member writes, which includes the configuration. */
 export const NOTIFICATION_VERSION = 2
 
-/** An empty frame or a longer one ends the connection. */
+/** The size limit of a frame. A longer or empty frame ends the connection. */
 export const NOTIFICATION_MAX_BYTES: number = 512 * 1024
 
 export interface Notification {
   readonly state: SenderState
-  /** Proposed leader; NO_VOTE of members without a vote, otherwise a PeerId. */
+  /** The id of the proposed leader, or NO_VOTE if the sender has no vote. */
   readonly leader: bigint
   /** Last zxid of the proposed leader. */
   readonly zxid: Zxid
@@ -31,16 +31,16 @@ export interface Notification {
   readonly round: bigint
   /** currentEpoch of the proposed leader. */
   readonly peerEpoch: bigint
-  /** Format version: 0 for formats without one. */
+  /** The format version, or 0 for old formats that have none. */
   readonly version: number
   /** The sender's committed configuration; undefined below version 2. */
   readonly config: string | undefined
   /**
-   * Identity of the ensemble to which the sender's data belongs. 0: unknown. It follows the bytes
-   * that Apache reads.
+   * The id of the ensemble that the sender's data belongs to, or 0 if it is unknown. This field
+   * comes after the bytes that Apache reads.
    */
   readonly ensembleId: bigint
-  /** What the sender's disk holds. Apache's members and version 0.1.0 do not tell. */
+  /** What the sender's disk holds. Apache's members and version 0.1.0 don't send it. */
   readonly disk?: DiskReport | undefined
   /** Sent only together with `disk`, and only since version 0.5.0. */
   readonly stance?: Stance | undefined

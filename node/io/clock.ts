@@ -6,12 +6,14 @@ export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
 }
 
-/** Cryptographically secure, because nonces are made from it. */
+/**
+ * The source of random numbers. It is cryptographically secure, because nonces are made from it.
+ */
 export const systemRandom: Random = {
   int: below => randomInt(below),
 }
 
-/** Node.js turns any longer time into one millisecond. */
+/** The longest delay of a timer. Node.js turns anything longer into one millisecond. */
 const LONGEST_MS: number = 2 ** 31 - 1
 
 export const systemTimers: Timers = {
@@ -50,8 +52,8 @@ function nextRound(callback: () => void): void {
 const forRoundEnd: (() => void)[] = []
 
 /**
- * One `setImmediate` for all callbacks of a round of the event loop. Callbacks that they add run
- * in the same one, for example an acknowledgement after a write of the log.
+ * Runs all callbacks of one round of the event loop from a single `setImmediate`. Callbacks that
+ * they add run in the same round, for example an acknowledgement after a write of the log.
  */
 function soon(callback: () => void): void {
   if (forRoundEnd.push(callback) === 1) setImmediate(endRound)

@@ -67,9 +67,10 @@ import type { MemberSecurity } from './tls/member-tls.ts'
 const PROTOCOL_VERSION = '3.9.6'
 
 /**
- * Clients reconnect at once, while kube-proxy still sends some of them to the stopping pod. As long
- * as the pod exists, they are refused and try again. Afterwards they would get no answer, and a
- * client that knows only the Service's address would wait for its whole session timeout.
+ * How long a stopping pod stays up after closing its ports. Clients reconnect at once, while
+ * kube-proxy still sends some of them to the stopping pod. As long as the pod exists, they are
+ * refused and try again. Afterwards they would get no answer, and a client that knows only the
+ * Service's address would wait for its whole session timeout.
  */
 const POD_STAYS_MS = 3000
 
@@ -83,8 +84,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   IP_STACK.isIpv4Only = config.features.isIpv4Only
   for (const warning of config.warnings) log.warn('configuration', { warning })
   if (settings.logLevel !== undefined) log.setLevel(settings.logLevel)
-  // Set before the data is loaded, which may take long: the kernel drops signals that the first
-  // process of a container has no handler for.
+  // Install the handlers before the data is loaded, which may take long: the kernel drops signals
+  // that the first process of a container has no handler for.
   let stop = (): void => {
     log.info('stopped before it served')
     process.exit(0)
@@ -102,7 +103,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {
     process.on(signal, () => log.info('alive', { ...process.memoryUsage() }))
   }
-  // The members of `npm start` stop with it, for whatever reason it ended.
+  // The members of `npm start` stop when that process ends, for whatever reason.
   process.once('disconnect', () => stop())
   for (const memory of memoryOfProcess()) watchMemory(memory, systemTimers, log)
   const locks = new DirectoryLocks()
@@ -168,7 +169,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   systemTimers.every(LOAD_SAMPLE_MS, () =>
     server.view.loadMeter.sample(cpuTimes(), systemClock.monotonicMs()),
   )
-  // Again, because the directories exist only now.
+  // Lock again, because some directories have only just been created.
   await takeDirectories(locks, config, log)
   const member = { config, isLaptop, server, security, log }
   clients = await listenToClients(member)
@@ -187,7 +188,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     log.error('the election port cannot be bound', { error: String(error), advice })
     process.exit(EXIT_ELECTION_PORT)
   }
-  // After the client ports, because HTTP takes longer to load than all that clients need.
+  // Start HTTP after the client ports, because it takes longer to load than everything that clients
+  // need.
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))
   const listeners: Listeners = { clients, secureClients, ...http }
   audit.record({ operation: 'serverStart', result: 'success' })
@@ -211,7 +213,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   reportStarted(log)
 }
 
-/** A broken invariant stops the member, and the log shows the reason. */
+/** Stops the member and logs the reason when an invariant is violated. */
 function stopOnMistakes(log: Log): void {
   process.on('uncaughtException', error => {
     log.error('internal error, the member stops', { error: error.message, stack: error.stack })
@@ -236,7 +238,10 @@ function makeLog(): LineLog {
   return log
 }
 
-/** In a pod, some settings are re-read. A page of the AdminServer shows which ones are in force. */
+/**
+ * Returns what the AdminServer's page /pod reports. In a pod some settings are reloaded, and that
+ * page shows which are in force.
+ */
 function podFacts(
   { pod, config }: MemberSettings,
   server: Server,
@@ -270,7 +275,10 @@ function podFacts(
   return { ...facts, migration }
 }
 
-/** An old member logs a warning for each call that fails. */
+/**
+ * How often a new member asks old members to call it. An old member logs a warning for each call
+ * that fails.
+ */
 const ASK_TO_CALL_MS = 10_000
 
 /** Limits of the audit log, from Apache's example. */

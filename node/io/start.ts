@@ -15,7 +15,10 @@ import { prepareFiles, runIfProgram } from './process/run-program.ts'
 import { v8Flags } from './process/v8-flags.ts'
 import { runMember } from './run-member.ts'
 
-/** The command of the npm package starts an ensemble by default, and main.js one member. */
+/**
+ * Whether the npm package's command is running. It starts an ensemble by default, whereas main.js
+ * starts one member.
+ */
 const IS_COMMAND: boolean = /^zkcluster(\.js)?$/.test(basename(process.argv[1] ?? ''))
 const NAME = IS_COMMAND ? 'zkcluster' : 'main.js'
 const BY_VARIABLES = `
@@ -51,7 +54,7 @@ if (values.check) {
   const { checkConfig } = await import('./check/check-config.ts')
   const { config } = loadMemberConfig(positionals, environmentOf(process.env))
   const { text, isValid } = await checkConfig(config)
-  // The timers that watch certificates would keep the process alive.
+  // Exit explicitly, because the timers that watch certificates would keep the process alive.
   process.stdout.write(text, () => process.exit(isValid ? 0 : EXIT_INVALID))
 } else if (values.health) {
   const { memberArguments, healthProblem } = await import('./process/health-check.ts')
@@ -138,12 +141,12 @@ function parseOrExplain() {
   }
 }
 
-/** The default command of the official image needs no other program. */
+/** Whether the arguments are the official image's default command, which needs no other program. */
 function isStartScript([script, command = 'start-foreground']: readonly string[]): boolean {
   return script === 'zkServer.sh' && command === 'start-foreground'
 }
 
-/** A script that `runIfProgram` has not found is no zoo.cfg either. */
+/** Refuses a script that `runIfProgram` couldn't find, instead of reading it as a zoo.cfg. */
 function noOtherScript(words: readonly string[]): void {
   const [script = ''] = words
   if (!script.endsWith('.sh') || isStartScript(words)) return
@@ -167,14 +170,20 @@ async function loadOwnConfig(
   return { ...settings, config: await deferToStandalone(settings.config) }
 }
 
-/** The operator starts members this way (docs/internals/operator.md). */
+/**
+ * Loads the configuration in a pod, which is how the operator starts members
+ * (docs/internals/operator.md).
+ */
 async function loadPodConfig(environment: ReadonlyMap<string, string>): Promise<MemberSettings> {
   const { preparePod } = await import('./process/pod.ts')
   const pod = await preparePod(environment)
   return { ...loadMemberConfig([pod.configPath], environment), pod }
 }
 
-/** The compiled JavaScript is as deep below package.json as this file. */
+/**
+ * Reads the version from package.json. The compiled JavaScript has the same relative path to it as
+ * this file.
+ */
 function packageVersion(): string {
   const path = inPackage('package.json')
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version

@@ -17,7 +17,7 @@ interface AdminOptions {
 export class AdminOperations {
   readonly #parts: Parts
   readonly #options: AdminOptions
-  /** Ends the recovery that is in progress. */
+  /** Resolves the promise of the recovery that is in progress. */
   #onRecovered: (() => void) | undefined = undefined
 
   constructor(parts: Parts, options: AdminOptions) {
@@ -26,8 +26,8 @@ export class AdminOperations {
   }
 
   /**
-   * A person has decided that the data of this member is right. Resolves when that is durable, or
-   * with the reason why it cannot be.
+   * Makes this member's data the chosen history, as an administrator has decided. Resolves when
+   * that is durable, or with the reason why it isn't possible.
    */
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     const { clock, freshId } = this.#options
@@ -42,7 +42,7 @@ export class AdminOperations {
     return undefined
   }
 
-  /** Consensus reports that the recovery is durable. */
+  /** Called when consensus reports that the recovery is durable. */
   recovered(): void {
     this.#onRecovered?.()
     this.#onRecovered = undefined

@@ -18,35 +18,41 @@ import { closeRestoredSessions } from './restored-sessions.ts'
 
 /** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
 const READ_ONLY_GRACE_MS = 2000
-/** Clients wait this long for an election. One that can succeed takes a fifth of it. */
+/** How long clients wait for an election. A successful one takes about a fifth of that. */
 const ELECTION_WAIT_MS = 1000
-/** Clients wait this long for the next role, with hand-over, elections and synchronisation. */
+/** Clients wait this long for the next role, including hand-over, elections and synchronisation. */
 const ROLE_WAIT_MS = 4000
 /**
  * New connections wait until this long after the loss of the leader, and twice as long if another
  * leader has been elected by then. Clients allow a second or more for a connection attempt.
  */
 const CONNECT_WAIT_MS = 500
-/** Clients wait this long for a new lease. After a pause of the process it may come at once. */
+/**
+ * Clients wait this long for a new lease. After a pause of the process, the renewal may arrive
+ * immediately.
+ */
 const LEASE_WAIT_TICKS = 0.25
-/** A learner leaves a silent leader when its lease ends, and clients can stay for that election. */
+/**
+ * How long clients may stay for the election that follows when a learner leaves a silent leader at
+ * the end of its lease.
+ */
 const SILENT_LEADER_WAIT_TICKS = 1.5
 
 const NO_LEASE = 'no leader with a quorum has renewed the lease of this member'
 
 export interface ServiceEvents {
   /**
-   * The role is established: clients may connect, and a leader begins to expire sessions and reap
-   * containers.
+   * Called when the role is established. Clients may then connect, and a leader begins to expire
+   * sessions and reap containers.
    */
   readonly onServe: (role: RoleName) => void
-  /** The role has ended. */
+  /** Called when the role has ended. */
   readonly onLooking: () => void
 }
 
 type State =
   | 'serving'
-  /** The role has ended, and the clients that are connected go on until syncLimit. */
+  /** The role has ended, but clients that are already connected are served until syncLimit. */
   | 'lingering'
   | 'suspended'
 
@@ -76,12 +82,12 @@ export class ClientService {
     this.#events = events
   }
 
-  /** The wait for a lease is over, and the role still lasts. */
+  /** Whether the member has given up waiting for a lease, although it still has its role. */
   get isWithoutLease(): boolean {
     return this.#isWithoutLease
   }
 
-  /** A role begins, or ends with `looking`. */
+  /** Handles the start of a role, or its end if `role` is `looking`. */
   become(role: Role, reason: string): void {
     this.#cancel('readOnly')
     this.#isWithoutLease = false
@@ -95,8 +101,8 @@ export class ClientService {
     this.endReadOnly(reason)
     if (this.#expectsQuickElection) this.#holdConnects()
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
-      // A learner leaves an unreachable leader before syncLimit. Its clients must not lose by that:
-      // the network may return, and no other member may serve yet.
+      // A learner leaves an unreachable leader before syncLimit. Its clients must not suffer from
+      // that, because the network may return, and no other member may serve yet.
       this.#state = 'lingering'
       this.#pipeline.isServing = false
     } else if (this.#state !== 'lingering') this.#suspend()
@@ -105,7 +111,7 @@ export class ClientService {
     })
   }
 
-  /** The leader is about to hand over. */
+  /** Stops taking requests, because the leader is about to hand over. */
   stopProposing(): void {
     suspend(this.#pipeline)
     this.#awaitRole()
@@ -134,7 +140,10 @@ export class ClientService {
     this.#events.onServe(name)
   }
 
-  /** A learner gets its lease before it serves, and must not use it until then. */
+  /**
+   * Handles a change of the lease. A learner gets its lease before it serves, and must not use it
+   * until then.
+   */
   onLeaseChange(): void {
     const { endMs, isGranted, serviceEndMs } = this.#leases
     if (this.#state === 'suspended') {
@@ -202,7 +211,10 @@ export class ClientService {
     if (Number.isFinite(leftMs)) this.#wait('leaseEnd', Math.ceil(leftMs), () => this.#checkLease())
   }
 
-  /** The lease has ended before syncLimit. Only the owners of ephemeral znodes depend on it. */
+  /**
+   * Disconnects the owners of ephemeral znodes when the lease ends before syncLimit. Other clients
+   * don't depend on the lease.
+   */
   #disconnectOwners(endedAgoMs: number): void {
     this.#disconnect(NO_LEASE, ({ session }) => {
       if (session === undefined || endedAgoMs < renewalWaitMs(session.timeoutMs)) return false
@@ -222,7 +234,10 @@ export class ClientService {
     })
   }
 
-  /** Silence is not enough, because some clients do not notice it. */
+  /**
+   * Closes the affected connections. Merely falling silent isn't enough, because some clients
+   * wouldn't notice.
+   */
   #disconnect(reason: string, isAffected: (connection: Connection) => boolean = () => true): void {
     const { connections, ports } = this.#pipeline
     const clients = [...connections].filter(({ phase }) => phase !== Phase.fresh).filter(isAffected)
@@ -240,7 +255,7 @@ export class ClientService {
       if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
       // Without its log, the member's tree may be far older than what clients have seen, or empty.
       if (hasHole) return
-      // The ensemble shows another tree.
+      // Don't serve reads during a conflict, because the ensemble has a different tree.
       if (question !== undefined && question.kind !== 'data is lost') return
       if (this.#state === 'lingering') {
         this.#awaitReadOnly()
@@ -258,7 +273,7 @@ export class ClientService {
     })
   }
 
-  /** A wait that has begun keeps its end. */
+  /** Starts a wait. If it is already running, its end doesn't move. */
   #wait(name: Wait, ms: number, onEnd: () => void): void {
     if (this.#alarms.has(name)) return
     const alarm = this.#timers.after(ms, () => {

@@ -5,12 +5,17 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { Database } from '../tree/database.ts'
 
-/** `/zookeeper/config` changes without a transaction (client.md "Configuration node"). */
+/**
+ * Writes the configuration into `/zookeeper/config`, which changes without a transaction (client.md
+ * "Configuration node").
+ */
 export function showConfig({ tree }: Database, membership: Membership, clock: Clock): void {
   tree.setConfig(utf8Bytes(printMembership(membership)), membership.version, clock.wallMs())
 }
 
-/** Clients see the configuration, and its voters share `globalOutstandingLimit`. */
+/**
+ * Applies a configuration. Clients can then see it, and its voters share `globalOutstandingLimit`.
+ */
 export function useConfig(pipeline: Pipeline, membership: Membership, isObserver: boolean): void {
   const { config, database, ports } = pipeline
   showConfig(database, membership, ports.clock)
@@ -18,7 +23,10 @@ export function useConfig(pipeline: Pipeline, membership: Membership, isObserver
   pipeline.limits.outstandingLimit = shareOf(config.limits.globalOutstandingLimit, voters)
 }
 
-/** Every voter forwards its clients' requests, so the other voters divide the limit. */
+/**
+ * Returns one member's share of the limit. Every voter forwards its clients' requests to the
+ * leader, so the other voters divide the limit.
+ */
 function shareOf(limit: number, voters: number): number {
   return voters > 2 ? Math.max(1, Math.floor(limit / (voters - 1))) : limit
 }

@@ -10,10 +10,13 @@ export type LogRequest = Extract<Effect, { do: 'readLog' }>
 
 interface DiskDiffsOptions {
   readonly recovery: RecoveryOptions
-  /** zookeeper.snapshotSizeFactor */
+  /** The setting zookeeper.snapshotSizeFactor. */
   readonly snapshotSizeFactor: number
   readonly treeBytes: () => number
-  /** Bytes of a link that the operating system has not taken yet; undefined: the link is closed. */
+  /**
+   * Returns the bytes of a link that the operating system hasn't accepted yet, or undefined if the
+   * link is closed.
+   */
   readonly queuedBytes: (link: LinkId) => number | undefined
   readonly answer: (token: number, slice: LogSlice | undefined) => void
 }
@@ -31,7 +34,10 @@ export class DiskDiffs {
   readonly #options: DiskDiffsOptions
   readonly #timers: Timers
   readonly #feeds = new Map<LinkId, OpenFeed>()
-  /** A learner with nothing newer than this would run into the same damage or gap again. */
+  /**
+   * The point after which the log is unreadable. A learner that has nothing newer would run into
+   * the same damage or gap.
+   */
   #brokenAfter: Zxid = NO_ZXID
 
   constructor(options: DiskDiffsOptions) {
@@ -39,7 +45,7 @@ export class DiskDiffs {
     this.#timers = options.recovery.timers
   }
 
-  /** Answers later; never answers when the link is closed. */
+  /** Reads a slice and answers asynchronously. There is no answer if the link is closed. */
   read(request: LogRequest): void {
     const { link, token } = request
     const { queuedBytes, answer, recovery } = this.#options
@@ -57,7 +63,7 @@ export class DiskDiffs {
     )
   }
 
-  /** The role has ended. */
+  /** Drops all cursors, because the role has ended. */
   clear(): void {
     this.#feeds.clear()
   }

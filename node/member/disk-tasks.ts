@@ -24,22 +24,28 @@ import type { DurableState, Entry, LinkId, LogSlice } from '../zab/inputs.ts'
 import { DiskDiffs } from './disk-diffs.ts'
 import { recoverWithRecent } from './member-disk.ts'
 
-/** Events for the member. Never synchronously from within a call. */
+/** Events for the member. They are never delivered synchronously from within a call. */
 export interface DiskTaskEvents {
-  /** `acks` lists the entries that leaders wait for, in order. */
+  /**
+   * Reports that the log is durable up to `upTo`. `acks` lists the entries that leaders are waiting
+   * for, in order.
+   */
   durable(upTo: Zxid, acks: readonly Ack[], isDiskQuick: boolean): void
   persisted(token: number, thenSend: readonly Envelope[]): void
   notTruncated(token: number): void
-  /** The disk has taken another part of a long history. */
+  /** Reports that another part of a long history has been written. */
   persisting(): void
-  /** A slice of the log for a learner; undefined: the log cannot serve it. */
+  /** Delivers a slice of the log for a learner, or undefined if the log can't provide it. */
   logRead(token: number, slice: LogSlice | undefined): void
-  /** Bytes of a link that the operating system has not taken yet; undefined: the link is closed. */
+  /**
+   * Returns the bytes of a link that the operating system hasn't accepted yet, or undefined if the
+   * link is closed.
+   */
   queuedBytes(link: LinkId): number | undefined
   settled(generation: number, state: DurableState): void
   /** From now on the tree in memory is that of `database`. */
   useDatabase(database: Database): void
-  /** A disk operation failed: the member must stop. */
+  /** Reports a failed disk operation, after which the member must stop. */
   failed(error: StorageError): void
 }
 
@@ -50,15 +56,15 @@ interface DiskTasksOptions {
   readonly openLog: (lastZxid: Zxid, onDurable: (upTo: Zxid) => void) => LogWriter
   /** See `LogWriterOptions`. */
   readonly reclaimSpace?: () => Promise<boolean>
-  /** Rejects when the configuration could be missing after a restart. */
+  /** Stores a proposed configuration. Rejects if it could be missing after a restart. */
   readonly writeNextConfig: (membership: Membership) => Promise<void>
   readonly events: DiskTaskEvents
-  /** `MemoryShares.bufferBytes` */
+  /** See `MemoryShares.bufferBytes`. */
   readonly bufferBytes: number
   readonly storage: Pick<Config['storage'], 'commitLogCount' | 'snapshotSizeFactor'>
 }
 
-/** What a start has read from disk. */
+/** The state that was read from disk at the start. */
 interface DiskState {
   readonly database: Database
   readonly lastLogged: Zxid
@@ -70,13 +76,16 @@ interface DiskState {
 export interface Ack {
   readonly zxid: Zxid
   readonly link: LinkId
-  /** The ack also covers the entries before this one. */
+  /** True if the ack also covers the entries before this one. */
   readonly isRun: boolean
 }
 
 /** Entries of a synchronisation that are appended in one turn. */
 const APPEND_SLICE_COUNT = 2000
-/** Giving up a tree costs a reload if no other arrives. A small one is not worth that. */
+/**
+ * A smaller tree is never released to make room for an incoming one, because it would have to be
+ * reloaded if that doesn't arrive.
+ */
 const SMALL_TREE_BYTES: number = 8 << 20
 
 /** After these steps the history on disk is that of a leader, or this member leads with it. */
@@ -117,8 +126,8 @@ export class DiskTasks {
   /** The last known commit, which is recorded once it is durable. */
   #toRemember: readonly [Zxid, Lineage | undefined] | undefined = undefined
   /**
-   * The log could not be truncated. Later requests rely on a history that this disk does not have:
-   * nothing is written until the role has ended.
+   * True if the log couldn't be truncated. Later requests rely on a history that this disk doesn't
+   * have, so nothing is written until the role has ended.
    */
   #isCutRefused = false
   /** A snapshot that arrives or has arrived, and is not in use yet. */
@@ -147,7 +156,10 @@ export class DiskTasks {
     return this.#waitingBytes
   }
 
-  /** The log copies entries into a buffer that doubles, so a backlog must go there in parts. */
+  /**
+   * Whether the log's current batch is full. The log copies entries into a buffer that doubles, so
+   * a backlog must be fed to it in parts.
+   */
   get #isBatchFull(): boolean {
     return (this.#log?.pendingBytes ?? 0) > this.#options.bufferBytes / 2
   }
@@ -167,8 +179,8 @@ export class DiskTasks {
   }
 
   /**
-   * The turn is over: starts to write what was appended. Other members have already made committed
-   * entries durable, so no client waits for this member to write them.
+   * Starts writing the appended entries at the end of a turn. Other members have already made
+   * committed entries durable, so no client waits for this member to write them.
    */
   flush(): void {
     const isCommitted = this.#lastAppended <= this.#database.lastZxid
@@ -192,7 +204,7 @@ export class DiskTasks {
     })
   }
 
-  /** Whether this tree is too large to stay in memory beside another one. */
+  /** Whether this tree is too large to stay in memory together with another one. */
   isLarge({ tree }: Database): boolean {
     return tree.footprintBytes > Math.min(SMALL_TREE_BYTES, this.#options.bufferBytes)
   }
@@ -209,7 +221,7 @@ export class DiskTasks {
     })
   }
 
-  /** The recorded commit; undefined: there is no record. */
+  /** The last recorded commit, or undefined if there is no record. */
   get committed(): Zxid | undefined {
     return this.#records.committed
   }
@@ -257,8 +269,9 @@ export class DiskTasks {
   }
 
   /**
-   * Replaces everything on disk with another history. The role must end in the same turn: settling
-   * it loads the new history. The epochs are written first, since no history may be ahead of them.
+   * Replaces everything on disk with another history. The role must end in the same turn, because
+   * settling it loads the new history. The epochs are written first, since no history may be ahead
+   * of them.
    */
   replace(database: Database): Promise<void> {
     const epoch = epochOf(database.lastZxid)
@@ -316,7 +329,7 @@ export class DiskTasks {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // An append within a task belongs to no turn whose end would flush it.
+    // Flush here, because an append within a task isn't part of a turn that would flush it.
     if (this.#isBusy) log.flush()
   }
 
@@ -360,7 +373,7 @@ export class DiskTasks {
     })
   }
 
-  /** Afterwards no log is open and no snapshot is being written. */
+  /** Closes the log and ends any snapshot that is being written. */
   async #quiet(): Promise<void> {
     const log = this.#log
     if (log !== undefined) {
@@ -376,7 +389,10 @@ export class DiskTasks {
     await this.#options.snapshots.abandon()
   }
 
-  /** Returns false if the log cannot be truncated there; then nothing was changed. */
+  /**
+   * Carries out one step. Returns false, without changing anything, if the log can't be truncated
+   * as requested.
+   */
   async #take(step: Step): Promise<boolean> {
     const { recovery } = this.#options
     const dir = recovery.dirs.snapshots

@@ -24,12 +24,15 @@ export interface EffectOptions {
   readonly zab: ZabOptions
   readonly network: Network
   readonly configFiles: ConfigFiles
-  /** The oracle's present verdict; never rejects. Only called with `zab.hasOracle`. */
+  /**
+   * Returns the oracle's current verdict, and never rejects. It is called only with
+   * `zab.hasOracle`.
+   */
   readonly askOracle: () => Promise<boolean>
   readonly clock: Clock
   readonly timers: Timers
   readonly log: Log
-  /** The disk has too little space for more writes. */
+  /** Whether the disk has too little space for more writes. */
   readonly isLowOnSpace: () => boolean
 }
 
@@ -65,9 +68,9 @@ export class EffectRunner {
   }
 
   /**
-   * Proposals leave before the leader writes its own log, so that all disks work at the same time.
-   * Commits leave before the replies of this turn: a client that has its reply and then reads from
-   * another member usually finds the write there.
+   * Sends the output of a turn. Proposals leave before the leader writes its own log, so that all
+   * disks work at the same time. Commits leave before the replies of this turn: a client that has
+   * its reply and then reads from another member usually finds the write there.
    */
   flush(): void {
     this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)

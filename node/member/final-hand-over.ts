@@ -7,11 +7,15 @@ import type { Ensemble } from './ensemble.ts'
 
 /** How long a stopping leader waits until another member leads. */
 const SUCCESSOR_MAX_MS = 3000
-/** Together with the drain of the clients, this fits into the ten seconds of `docker stop`. */
+/**
+ * The limit for the whole hand-over. Together with draining the clients, it fits into the ten
+ * seconds of `docker stop`.
+ */
 const TOTAL_MAX_MS = 5500
 /**
- * An Apache member finds the successor by asking, and joins only if a quorum names that leader. So
- * the former leader must still be there to answer.
+ * How long the former leader stays for Apache's members. Such a member finds the successor by
+ * asking, and joins only if a quorum names that leader. So the former leader must still be there to
+ * answer.
  */
 const APACHE_JOINS_MS = 2000
 
@@ -23,7 +27,7 @@ export class FinalHandOver {
   #hadSuccessor = false
   #endsAfterMs = TOTAL_MAX_MS
 
-  /** Undefined if there is nothing to wait for. */
+  /** Begins the hand-over. Returns undefined if there is nothing to wait for. */
   static begin(ensemble: Ensemble, log: Log, nowMs: number): FinalHandOver | undefined {
     // A successor without a quorum would accept clients and writes that it can never commit.
     if (!ensemble.isQuorumWithoutThis) return undefined
@@ -39,7 +43,7 @@ export class FinalHandOver {
     this.#leastMs = ensemble.hasApacheFollower ? APACHE_JOINS_MS : 0
   }
 
-  /** True when the member should go on with its stop. */
+  /** Returns true when the member should continue stopping. */
   poll(nowMs: number): boolean {
     const { role, isServing } = this.#ensemble.describe()
     const tookMs = nowMs - this.#startedMs

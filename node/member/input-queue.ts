@@ -58,7 +58,7 @@ export class InputQueue {
   }
 }
 
-/** The input that begins with packets[start]. */
+/** Builds the input that begins with packets[start]. */
 export function packetsFrom(
   link: LinkId,
   packets: readonly QuorumPacket[],

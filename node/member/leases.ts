@@ -33,11 +33,11 @@ import type { Peer } from '../zab/peer.ts'
 interface LeasesOptions {
   readonly zab: ZabOptions
   readonly peer: Pick<Peer, 'describe' | 'isQuorum'>
-  /** Monotonic. */
+  /** Returns the monotonic time. */
   readonly nowMs: () => number
   readonly pipeline: () => Pick<Pipeline, 'config' | 'database' | 'sentToLeader' | 'sessions'>
   readonly send: (link: LinkId, notice: QuorumPacket) => void
-  /** `endMs` has changed. */
+  /** Called when `endMs` has changed. */
   readonly onChange: () => void
 }
 
@@ -46,9 +46,12 @@ interface Grantor {
   readonly link: LinkId
   pingedAtMs: number
   epoch: number
-  /** Apache and version 0.2 would take a notice for the answer to a ping. */
+  /**
+   * Whether it understands notices. Apache and version 0.2 would mistake one for the answer to a
+   * ping.
+   */
   readsNotices: boolean
-  /** A configuration has come into force since the last ping. */
+  /** True if a configuration has come into force since the last ping. */
   hasReconfigured: boolean
   isLeaseReturned: boolean
 }
@@ -79,14 +82,16 @@ export class Leases {
   }
 
   /**
-   * This member may send to the owners of ephemeral znodes before this time. There is no limit for
-   * the only voter, and for a learner whose leader grants no leases.
+   * The time until which this member may send to the owners of ephemeral znodes. There is no limit
+   * for the only voter, and for a learner whose leader grants no leases.
    */
   get endMs(): number {
     return this.#endMs
   }
 
-  /** It serves its other clients until this time, which is later if syncLimit is long. */
+  /**
+   * The time until which this member serves its other clients, which is later if syncLimit is long.
+   */
   get serviceEndMs(): number {
     return this.#endMs + Math.max(0, this.#serviceMs - this.#leaseMs)
   }
@@ -102,7 +107,7 @@ export class Leases {
     return this.#endMs - nowMs() < this.#leaseMs - RENEWAL_TICKS * zab.tickTimeMs
   }
 
-  /** Whether this member may still serve under a granted lease, although that is overdue. */
+  /** Whether this member's lease is overdue for renewal, but hasn't ended yet. */
   get isRunningOut(): boolean {
     if (this.#grantor?.isLeaseReturned === true) return false
     return this.isGranted && this.isOverdue && this.#options.nowMs() < this.serviceEndMs
@@ -114,7 +119,7 @@ export class Leases {
     return this.#grantor !== undefined && nowMs() - this.#grantor.pingedAtMs > zab.tickTimeMs
   }
 
-  /** A lease outlives its role, but not the start of the next one. */
+  /** Handles a change of role. A lease outlives its role, but ends when the next role starts. */
   became(role: Role): void {
     if (this.#leading !== undefined) this.#stopLeading(this.#leading)
     this.#role = role
@@ -127,13 +132,16 @@ export class Leases {
     this.#setEnd(NEVER)
   }
 
-  /** This member leads with a quorum. */
+  /** Called when this member starts leading with a quorum. */
   established(): void {
     this.#leading ??= this.#startLeading()
     this.#renewByQuorum()
   }
 
-  /** A configuration has come into force. A member that it removes may still hold a lease. */
+  /**
+   * Called when a configuration has come into force. A member that it removes may still hold a
+   * lease.
+   */
   reconfigured(): void {
     const former = this.#listed
     this.#listed = this.#readListed()
@@ -145,8 +153,9 @@ export class Leases {
   }
 
   /**
-   * A member has sent a vote. An observer without a server line asks a quorum for the leader before
-   * it joins. So the voters know of it, even if that leader crashes before it has told them.
+   * Notes that a member has sent a vote. An observer without a server line asks a quorum for the
+   * leader before it joins. So the voters know of it, even if that leader crashes before it has
+   * told them.
    */
   onVote(from: PeerId): void {
     if (this.#listed.has(from)) return
@@ -154,12 +163,15 @@ export class Leases {
     this.#memory.unlistedUntil(nowMs() + zab.initLimitTicks * zab.tickTimeMs + this.#leaseMs)
   }
 
-  /** The oracle, asked at this time, has spoken for the other of two voters. */
+  /**
+   * Renews the lease because the oracle, asked at this time, has stood in for the other of two
+   * voters.
+   */
   confirmedByOracle(askedAtMs: number): void {
     if (this.#role === 'leading') this.#extend(askedAtMs + this.#leaseMs)
   }
 
-  /** The packet as it is to be sent. */
+  /** Adds the lease notes to an outgoing packet, and returns the packet to send. */
   sending(link: LinkId, sent: QuorumPacket): QuorumPacket {
     const nowMs = this.#options.nowMs()
     const learner = this.#learners.get(link)
@@ -186,7 +198,7 @@ export class Leases {
     return this.#withGrant(sent, learner, nowMs)
   }
 
-  /** Packets of any kind have arrived. */
+  /** Notes that packets of any kind have arrived on a link. */
   heard(link: LinkId, nowMs: number): void {
     const learner = this.#learners.get(link)
     learner?.heard(nowMs)
@@ -208,7 +220,7 @@ export class Leases {
     return this.#learners.get(link)?.member !== undefined
   }
 
-  /** For the answer to a ping. */
+  /** The notes for the answer to a ping. */
   notesForLeader(): PingNotes {
     if (!this.isGranted) return {}
     const nowMs = this.#options.nowMs()
@@ -238,14 +250,14 @@ export class Leases {
     )
   }
 
-  /** This member is about to close the link. */
+  /** Called before this member closes a link. */
   closing(link: LinkId): void {
     const grantor = this.#grantor
     if (link === grantor?.link && grantor.hasReconfigured && !this.isOverdue) this.handBack()
     this.#forget(link, true)
   }
 
-  /** The other side has closed the link, or the link has broken. */
+  /** Called when the other side has closed a link, or the link has broken. */
   onLinkDown(link: LinkId): void {
     const { nowMs, zab } = this.#options
     const learner = this.#learners.get(link)
@@ -254,7 +266,10 @@ export class Leases {
     this.#forget(link, !hasLeft)
   }
 
-  /** Leader: whether the client of this silent session cannot believe that it holds a lock. */
+  /**
+   * On the leader, whether a silent session may expire, because its client can no longer believe
+   * that it holds a lock.
+   */
   mayExpire(session: Session, nowMs: number): boolean {
     const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
     // A leader that is cut off would end sessions that its successor has taken over.
@@ -331,7 +346,10 @@ export class Leases {
     this.#leading?.onPresent(learner, [], nowMs)
   }
 
-  /** The leader must know of an observer before it confirms a session that the observer serves. */
+  /**
+   * Reports a new observer. The leader must know of it before confirming any session that it
+   * serves.
+   */
   #reportObserver(observer: LearnerLease): void {
     const { introduction, member } = observer
     if (member === undefined || !this.#observers.add(observer, member)) return
@@ -381,7 +399,8 @@ export class Leases {
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
     this.#long.answered(learner.member, learner.followedAtMs)
     this.#leading?.onPresent(learner, notes.observer ?? [], nowMs)
-    // Each sync causes pings, and most of those would add next to nothing.
+    // Skip tiny renewals. Every sync causes pings, and most of them would extend the lease by next
+    // to nothing.
     const gainMs = learner.followedAtMs + this.#leaseMs - this.#endMs
     if (gainMs > this.#options.zab.tickTimeMs / 8) this.#renewByQuorum()
   }
@@ -397,7 +416,10 @@ export class Leases {
     this.#leading?.onGone(link, learner, isLost, this.#options.nowMs())
   }
 
-  /** A later leader needs a voter of every quorum, so it began after a quorum last followed. */
+  /**
+   * Renews the leader's own lease from the last time that a quorum followed it. Any later leader
+   * needs a voter from that quorum, so it can only have begun after that time.
+   */
   #renewByQuorum(): void {
     const { nowMs, peer, zab } = this.#options
     const { isServing, learners, role } = peer.describe()

@@ -3,7 +3,10 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import { findLostAcls } from '../tree/lost-acls.ts'
 
-/** Call this when the member begins to serve a tree. Before that, replay may still repair ACLs. */
+/**
+ * Reports znodes whose ACL is lost. Call this when the member begins to serve a tree. Before that,
+ * replay may still repair ACLs.
+ */
 export function recordLostAcls({ database, ports }: Pipeline, snapshots: SnapshotKeeper): void {
   const lost = findLostAcls(database.tree)
   if (lost.count === 0) return
@@ -11,6 +14,7 @@ export function recordLostAcls({ database, ports }: Pipeline, snapshots: Snapsho
     affected: lostZnodesText(lost),
     remedy: LOST_ACL_REMEDY,
   })
-  // After a rollback, releases before 0.4.0 would load the old snapshot and make them public.
+  // Take a new snapshot, because releases before 0.4.0 would load the old one after a rollback and
+  // make these znodes public.
   snapshots.require()
 }

@@ -20,7 +20,7 @@ export interface MemberDisk {
   readonly restoredSessions: readonly SessionId[]
 }
 
-/** At the start of the process. Rejects with StorageError. */
+/** Opens the member's disk when the process starts. Rejects with StorageError. */
 export async function openMemberDisk(
   recovery: RecoveryOptions,
   recentMax: RecentLimits,

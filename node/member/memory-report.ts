@@ -5,7 +5,10 @@ import { watchesText } from '../pipeline/memory/offenders.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
-/** Use that wavers at the limit must not fill the log. */
+/**
+ * A shortage counts as over only below this share of the limit, so that usage hovering at the limit
+ * doesn't flood the log.
+ */
 const LOW_WATERMARK = 0.95
 const TREE_REMEDY =
   "give the voters more memory, or delete znodes that their application no longer needs. Run zk du outside the member's container to find them"
@@ -15,7 +18,7 @@ export class MemoryReport {
   readonly #pipeline: Pipeline
   readonly #log: Log
   #isTreeFull = false
-  /** Undefined until the search has ended. */
+  /** The largest subtree, or undefined while the search for it is running. */
   #largest: Subtree | undefined = undefined
   #clientText: string | undefined = undefined
 
@@ -24,7 +27,7 @@ export class MemoryReport {
     this.#log = log
   }
 
-  /** What is refused, as of the last check. */
+  /** Describes what the member refuses, as of the last check. */
   get problem(): string | undefined {
     const texts = [this.#clientText, this.#isTreeFull ? this.#treeText() : undefined]
     return texts.filter(text => text !== undefined).join('; ') || undefined

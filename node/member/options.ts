@@ -25,12 +25,14 @@ export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | und
   })
 }
 
-/** What checks the log-ins of clients. */
+/** The sources against which the logins of clients are checked. */
 export interface LoginPorts {
   readonly hash: Hash
-  /** Passwords of SASL users, if they can change; absent: those of the configuration. */
+  /**
+   * The passwords of SASL users, if they can change. By default, those of the configuration apply.
+   */
   readonly passwordOf?: PasswordOf | undefined
-  /** The same for the subtrees to which they are confined. */
+  /** The subtrees to which users are confined, if those can change. */
   readonly subtreesOf?: SubtreesOf | undefined
   /** The member's Kerberos keys, if the configuration names some for clients. */
   readonly acceptor?: Acceptor | undefined
@@ -74,7 +76,7 @@ type RecoveryPorts = Pick<RecoveryOptions, 'disk' | 'compression' | 'timers' | '
   readonly crc32?: Crc32
 }
 
-/** Whether the configuration of the start names a voter other than this member. */
+/** Whether the configuration at the start names a voter other than this member. */
 export function hasOtherVoters({ quorum }: Config): boolean {
   return (
     quorum !== undefined && votersOf(quorum.membership).some(({ id }) => id !== quorum.serverId)
@@ -156,7 +158,7 @@ function leaderTimeoutMs(tickTimeMs: number, configuredMs: number = 2 * tickTime
   return configuredMs === 0 ? 0 : Math.max(configuredMs, LEADER_TIMEOUT_LEAST_MS)
 }
 
-/** 62 bits, never 0, and not 0 without the lowest. */
+/** Returns a random ensemble id of 62 bits. It is never 0, even without its lowest bit. */
 export function freshId(random: Random): bigint {
   const half = 2 ** 31
   return (BigInt(random.int(half)) << 31n) | BigInt(random.int(half)) | 3n

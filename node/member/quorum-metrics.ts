@@ -14,7 +14,7 @@ export class QuorumMetrics {
   readonly #clock: Clock
   #role: Role | undefined
   #roleSinceMs: number
-  /** When this member stopped serving clients; undefined: it serves them. */
+  /** When this member stopped serving clients, or undefined while it serves them. */
   #unavailableSinceMs: number | undefined
 
   constructor(metrics: Metrics, clock: Clock) {
@@ -55,7 +55,8 @@ export class QuorumMetrics {
   }
 
   /**
-   * The entries go to the log; a learner has just received them. `wallMs`: the time of the turn.
+   * Counts entries that go to the log, which a learner has just received. `wallMs` is the time of
+   * the turn.
    */
   proposed(entries: readonly Entry[], wallMs: number): void {
     if (this.#role !== 'following') return
@@ -64,8 +65,8 @@ export class QuorumMetrics {
   }
 
   /**
-   * Time from a proposal to its ack, including the network. Depends on the clock of this member
-   * only.
+   * Records the time from a proposal to its ack, including the network. Depends on the clock of
+   * this member only.
    */
   acked(by: PeerId, { bytes }: Entry, wallMs: number): void {
     const latencyMs = wallMs - longAsNumberAt(bytes, TIME_AT)
@@ -96,7 +97,10 @@ export class QuorumMetrics {
   }
 }
 
-/** Time since the leader created the entries. Only as accurate as the clocks of both members. */
+/**
+ * Records the time since the leader created the entries. The result is only as accurate as the two
+ * members' clocks.
+ */
 function observe(latency: Summary, entries: readonly Entry[], wallMs: number): void {
   for (const { bytes } of entries) latency.observe(wallMs - longAsNumberAt(bytes, TIME_AT))
 }

@@ -1,4 +1,7 @@
-/** The file `recover` in dataDir: `zk recover` for a member without an AdminServer. */
+/**
+ * The file `recover` in dataDir, which does the job of `zk recover` for a member without an
+ * AdminServer.
+ */
 import type { Log } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Disk, readText } from '../storage/disk.ts'
@@ -13,7 +16,7 @@ interface Recoverable {
   start(): Promise<void>
 }
 
-/** `1,2`; undefined: the text is no list of ids. */
+/** Parses a list of ids such as `1,2`. Returns undefined for any other text. */
 export function parseVoters(text: string): readonly PeerId[] | undefined {
   const words = text.trim().split(/[\s,]+/)
   return words.every(word => /^\d{1,9}$/.test(word)) ? [...new Set(words.map(Number))] : undefined
@@ -21,7 +24,7 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
 
 /**
  * Starts the member. The file is read first: a member that had begun to follow a leader would
- * recover the leader's data instead of its own. It counts for one start.
+ * recover the leader's data instead of its own. The file applies to one start only.
  */
 export async function startOrRecover(
   ensemble: Recoverable,
@@ -31,7 +34,7 @@ export async function startOrRecover(
   const file = `${dataDir}/${RECOVER_MARKER}`
   const content = await readText(disk, file, FILE_MAX_BYTES)
   if (content === undefined) return await ensemble.start()
-  // Digits in UTF-16 have a zero byte beside them, and a byte order mark is no ASCII.
+  // Keep only ASCII, which also handles UTF-16 and a byte order mark.
   const text = content.replace(/[^\t-~]/g, '').trim()
   const voters = parseVoters(text)
   const refusal =

@@ -4,9 +4,15 @@ import type { Recovered } from '../storage/recovery.ts'
 import type { LogRecord } from '../storage/txn-log.ts'
 import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
 
-/** The terms that recovery has replayed. They are newer and more certain than those on file. */
+/**
+ * The terms found while replaying the log. They are newer and more reliable than those in the file
+ * `lineage`.
+ */
 export class ReplayedTerms {
-  /** The first transaction of each epoch, and the one before it; undefined: the snapshot's. */
+  /**
+   * The first transaction of each epoch, with the zxid before it. That zxid is undefined if it is
+   * the snapshot's.
+   */
   readonly #firsts: { zxid: Zxid; bytes: Uint8Array; previous: Zxid | undefined }[] = []
   #last: Zxid | undefined = undefined
 

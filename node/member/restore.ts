@@ -34,7 +34,10 @@ export async function readRestored(
   return lastZxid
 }
 
-/** Ends the stream with an error when the member cannot hold `database` beside its present tree. */
+/**
+ * Ends the stream with an error when the member cannot hold `database` in addition to its current
+ * tree.
+ */
 export async function* withinMemory(
   body: AsyncIterable<Uint8Array>,
   database: Database,

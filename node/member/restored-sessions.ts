@@ -1,7 +1,8 @@
 /**
- * The sessions in a backup or a copy. Their clients belong to the original, or have seen writes
- * that the backup lacks. With its session, such a client would go on as if it still held its
- * locks. So the first leader closes them all. A recovery that may drop writes does the same.
+ * Closes the sessions that come with a backup or a copy. Their clients belong to the original, or
+ * have seen writes that the backup lacks. With its session, such a client would continue as if it
+ * still held its locks. So the first leader closes them all. A recovery that may drop writes does
+ * the same.
  */
 import { epochOf, type SessionId } from '../../lib/wire/ids.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -11,12 +12,13 @@ import { readEpoch } from '../storage/epoch-files.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * Beside the epochs, and in their format: the restored ensemble begins after this epoch. The file
- * has no effect once the disk holds a later transaction, so it is never removed.
+ * The file with the epoch after which a restored ensemble begins. It lies next to the epoch files,
+ * and has their format. The file has no effect once the disk holds a later transaction, so it is
+ * never removed.
  */
 export const RESTORED_EPOCH_FILE = 'restoredEpoch'
 
-/** At the start of the process. Rejects with StorageError. */
+/** Reads which sessions must be closed, when the process starts. Rejects with StorageError. */
 export async function readRestoredSessions(
   disk: Disk,
   dir: string,
@@ -26,7 +28,10 @@ export async function readRestoredSessions(
   return epoch !== undefined && epochOf(lastZxid) <= epoch ? [...sessions.keys()] : []
 }
 
-/** For a leader, before it reads a request. An earlier leader may have closed them already. */
+/**
+ * Closes the restored sessions, unless an earlier leader has done so. A leader calls this before it
+ * reads any request.
+ */
 export function closeRestoredSessions(
   pipeline: Pipeline,
   restored: readonly SessionId[] = [...pipeline.database.sessions.keys()],

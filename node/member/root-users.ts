@@ -1,4 +1,7 @@
-/** `sasl.rootUsers`: the ACL that Bitnami's image sets at the first start of an ensemble. */
+/**
+ * Implements `sasl.rootUsers`, the ACL that Bitnami's image sets on the root at an ensemble's first
+ * start.
+ */
 import { Perms } from '../../lib/wire/opcodes.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { proposeAcl } from '../pipeline/prepare.ts'
@@ -6,8 +9,9 @@ import { proposeAcl } from '../pipeline/prepare.ts'
 const PATHS: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota']
 
 /**
- * For a leader or a standalone member, before it has granted a session. The tree itself says what
- * is left to do, so the next leader completes an interrupted attempt. A tree in use stays as it is.
+ * Sets the ACL. A leader or standalone server calls this before it grants any session. The tree
+ * itself says what is left to do, so the next leader completes an interrupted attempt. A tree in
+ * use stays as it is.
  */
 export function giveRootToUsers(pipeline: Pipeline): void {
   const users = pipeline.config.auth.sasl.rootUsers

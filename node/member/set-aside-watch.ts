@@ -23,7 +23,10 @@ export class SetAsideWatch {
     this.#log = log
   }
 
-  /** Never rejects. If the directory cannot be read, the folders of the last check stay. */
+  /**
+   * Looks for folders, and never rejects. If the directory can't be read, the previous result is
+   * kept.
+   */
   async check(): Promise<void> {
     if (this.#isChecking) return
     this.#isChecking = true

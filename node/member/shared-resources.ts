@@ -1,6 +1,7 @@
 /**
- * What members agree on beside consensus, in notes on their pings: how large the tree may grow, how
- * fast clients may write, and whose turn it is to write a large snapshot. The leader decides all.
+ * What members agree on outside consensus, in notes on their pings: how large the tree may grow,
+ * how fast clients may write, and whose turn it is to write a large snapshot. The leader makes all
+ * these decisions.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -21,7 +22,7 @@ interface SharedResourcesOptions {
   readonly tree: () => TreeLimit
   readonly pace: () => WritePace
   readonly limits: VoterLimits
-  /** `ask` now returns true. */
+  /** Called when `ask` starts to return true. */
   readonly onTurn: () => void
 }
 
@@ -32,20 +33,23 @@ export class SharedResources implements SnapshotTurn {
   readonly #heard = new Map<LinkId, PingNotes>()
   /** The limits that each learner was told last. */
   readonly #sentLimits = new Map<LinkId, TreeLimits>()
-  /** Leader: the tickets of those who write or wait, oldest first. */
+  /**
+   * On the leader, the tickets of the members that are writing a snapshot or waiting to, oldest
+   * first.
+   */
   readonly #tickets = new Map<LinkId, number>()
-  /** This member's ticket; 0: it neither writes a large snapshot nor waits for its turn. */
+  /** This member's ticket, or 0 if it is neither writing a large snapshot nor waiting to. */
   #ticket = 0
   #lastTicket = 0
   #isGranted = false
-  /** Apache's leader gives no turns. */
+  /** True if the leader gives out no turns, as with Apache. */
   #isLeaderMute = false
 
   constructor(options: SharedResourcesOptions) {
     this.#options = options
   }
 
-  /** A role begins or ends. That cancels all snapshots. */
+  /** Handles the start or end of a role, which cancels all snapshots. */
   became(role: PeerDescription['role']): void {
     this.#role = role
     this.#heard.clear()
@@ -79,8 +83,9 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Too many writes have waited behind a snapshot on this link. Returns whether writers are slowed
-   * down for the next attempt. An observer on a slow link must not slow the ensemble down.
+   * Called when too many writes have queued up behind a snapshot on this link. Returns whether
+   * writers are slowed down for the next attempt. An observer on a slow link must not slow the
+   * ensemble down.
    */
   onBacklogFull(link: LinkId, backlogBytes: number): boolean {
     const { committedConfig, learners } = this.#options.describe()
@@ -90,7 +95,10 @@ export class SharedResources implements SnapshotTurn {
     return true
   }
 
-  /** The smallest voter counts. An observer that is too small must not stop the ensemble. */
+  /**
+   * Sets the tree limit to that of the smallest voter. Observers don't count, because a small one
+   * must not stop the ensemble.
+   */
   chooseTreeLimit(): void {
     if (this.#role === 'leading') this.#options.tree().ofOthers = this.#smallestOfOthers()
   }
@@ -101,7 +109,7 @@ export class SharedResources implements SnapshotTurn {
     return limits.smallest(voters.filter(id => id !== me))
   }
 
-  /** For a ping of a leader or an observer master. */
+  /** The notes for a ping from a leader or an observer master. */
   notesForLearner(link: LinkId): PingNotes {
     const { limits, me, tree } = this.#options
     limits.set(me, tree().ownBytes)
@@ -160,7 +168,10 @@ export class SharedResources implements SnapshotTurn {
     if (this.#hasTurn(OWN)) this.#grant()
   }
 
-  /** How many voters may write a snapshot while the others remain a majority. */
+  /**
+   * Whether a member may write its snapshot now. Only so many may write at once that the other
+   * voters remain a majority.
+   */
   #hasTurn(link: LinkId): boolean {
     if (!this.#tickets.has(link)) return false
     const voters = votersOf(this.#options.describe().committedConfig).length

@@ -7,7 +7,10 @@ import type { Disk } from '../storage/disk.ts'
 import type { DataDirs } from '../storage/file-names.ts'
 import { ballastBytes, snapshotReserve, type VolumeSpace, writeReserve } from '../storage/space.ts'
 
-/** Space that returns bit by bit must not switch writes on and off all the time. */
+/**
+ * Writes resume only at this multiple of the reserve, so that slowly returning space doesn't switch
+ * them on and off.
+ */
 const RECOVERED_FACTOR = 1.5
 
 /** Epochs and configurations need this much on the volume of the snapshots. */
@@ -17,11 +20,16 @@ export interface SpaceWatchOptions {
   readonly disk: Disk
   readonly dirs: DataDirs
   readonly log: Log
-  /** Tried one after the other until there is enough space; none: purge is off. */
+  /**
+   * The ways to free space, tried in order until there is enough. The list is empty if purging is
+   * off.
+   */
   readonly reclaimSpace: readonly (() => Promise<void>)[]
-  /** `isShort` has changed. */
+  /** Called when `isShort` has changed. */
   readonly onChange: () => void
-  /** Other voters can serve while this member cannot log, so it needs no ballast. */
+  /**
+   * Whether other voters can serve while this member can't log, in which case it needs no ballast.
+   */
   readonly hasOthers: () => boolean
 }
 
@@ -49,19 +57,20 @@ export class SpaceWatch {
     return this.#isShort
   }
 
-  /** A write waits for space. */
+  /** Whether a write is waiting for space. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0
   }
 
-  /** This many bytes go to the log. */
+  /** Counts bytes that go to the log. */
   logged(bytes: number): void {
     this.#freeBytes -= bytes
     if (this.#freeBytes < this.#reserveBytes && !this.#isShort) this.#judge()
   }
 
   /**
-   * A write found no space. Returns whether there was ballast, so that it is worth another attempt.
+   * Deletes the ballast after a write has found no space. Returns whether there was any, so that a
+   * retry makes sense.
    */
   releaseBallast(): Promise<boolean> {
     this.#freeBytes = 0
@@ -70,7 +79,8 @@ export class SpaceWatch {
   }
 
   /**
-   * A write found no space. Resolves to true when there is some; false if the member stops before.
+   * Waits after a write has found no space. Resolves to true once there is space, or to false if
+   * the member stops first.
    */
   async waitForSpace(): Promise<boolean> {
     this.#freeBytes = 0
@@ -79,7 +89,7 @@ export class SpaceWatch {
     return new Promise(resolve => this.#waiting.push(resolve))
   }
 
-  /** The member stops: no write waits any longer. */
+  /** Releases all waiting writes, because the member is stopping. */
   stop(): void {
     this.#isStopped = true
     this.#resume(false)
@@ -128,7 +138,9 @@ export class SpaceWatch {
     return isTight(space) || isTight(other)
   }
 
-  /** One of the two volumes has no space even for a small file, such as that of an epoch. */
+  /**
+   * Whether one of the two volumes has no space even for a small file, such as that of an epoch.
+   */
   get #isFull(): boolean {
     return this.scarcest !== undefined && this.scarcest.freeBytes < SMALL_FILES_BYTES
   }
@@ -152,7 +164,10 @@ export class SpaceWatch {
     await disk.writeFile(this.#ballast, new Uint8Array(words.buffer), { sync: true })
   }
 
-  /** Returns true if there was ballast; it may come from an earlier process. */
+  /**
+   * Deletes the ballast, and returns true if there was any. It may have been left by an earlier
+   * process.
+   */
   async #dropBallast(): Promise<boolean> {
     const { disk, dirs } = this.#options
     if ((await disk.size(this.#ballast)) === undefined) return false
@@ -182,7 +197,7 @@ export class SpaceWatch {
   }
 }
 
-/** The next snapshot would find no space, or soon the log. */
+/** Whether the next snapshot wouldn't fit, or the log soon wouldn't. */
 function isTight({ freeBytes, sizeBytes }: VolumeSpace): boolean {
   return freeBytes < 1.5 * snapshotReserve(sizeBytes)
 }

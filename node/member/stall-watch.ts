@@ -25,7 +25,7 @@ export class StallWatch {
   readonly #options: StallWatchOptions
   /** Where the log ended at the last check. */
   #durableZxid: Zxid | undefined = undefined
-  /** Age of the write in progress at its last warning; undefined: it has had none. */
+  /** The age of the current write at its last warning, or undefined if it hasn't caused one. */
   #warnedAtMs: number | undefined = undefined
   /**
    * For how long other voters have been ahead of the write in progress. It stays low if their disks
@@ -37,7 +37,7 @@ export class StallWatch {
     this.#options = options
   }
 
-  /** Age of the write in progress; 0: there is none. */
+  /** How long the current write has been running, or 0 if there is none. */
   get writingForMs(): number {
     return this.#options.writer()?.writingForMs ?? 0
   }

@@ -1,7 +1,7 @@
 /**
  * A standalone run on the data of an ensemble member begins a history of its own. Apache continues
- * the zxids of the ensemble, so that the ensemble later takes those transactions for its own. Here
- * the run gets a new epoch and a new identity, by which the other members recognise it.
+ * the zxids of the ensemble, so that the ensemble later mistakes those transactions for its own.
+ * Here the run gets a new epoch and a new identity, by which the other members recognise it.
  */
 import { epochOf, hex, makeZxid, type Zxid } from '../../lib/wire/ids.ts'
 import { type Txn, writeTxn } from '../../lib/wire/records/txn.ts'
@@ -20,11 +20,11 @@ export interface StandaloneDisk {
   /** The next transaction follows this zxid. */
   readonly lastProposed: Zxid
   readonly lastLogged?: LastLogged | undefined
-  /** Takes the first transaction of a run that begins a history of its own. */
+  /** Receives the first transaction of a run that begins a history of its own. */
   readonly onFirst?: (txn: Txn) => void
 }
 
-/** At the start of the process. Rejects with StorageError. */
+/** Opens the disk of a standalone server when the process starts. Rejects with StorageError. */
 export async function openStandaloneDisk(
   recovery: RecoveryOptions,
   freshId: () => bigint,
@@ -54,8 +54,8 @@ export async function openStandaloneDisk(
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)
   await writeEpoch(disk, dir, EPOCH_FILES.current, epoch)
   log.info('the data of an ensemble member continues standalone', { zxid: hex(lastZxid), epoch })
-  // The ensemble may use the same epoch. The first transaction tells the two apart, also after a
-  // snapshot, from which no start replays it.
+  // The ensemble may use the same epoch. Record the first transaction, which tells the two apart
+  // even after a snapshot has replaced it in the log.
   const onFirst = (txn: Txn): void => {
     const writer = new Writer()
     writeTxn(writer, txn)

@@ -9,7 +9,7 @@ export type TreeLimits = ReadonlyMap<PeerId, number>
 
 export interface TreeLimitStore {
   load(): TreeLimits
-  /** Returns at once, and never fails. */
+  /** Saves the limits in the background, and never fails. */
   save(limits: TreeLimits): void
 }
 
@@ -22,12 +22,12 @@ export class VoterLimits {
     this.#all = store?.load() ?? new Map()
   }
 
-  /** Another object after each change. */
+  /** All limits. Every change produces a new object. */
   get all(): TreeLimits {
     return this.#all
   }
 
-  /** Undefined: the member states no limit. */
+  /** Sets a member's limit, or removes it if the member reports none. */
   set(id: PeerId, bytes: number | undefined): void {
     if (this.#all.get(id) === bytes) return
     const all = new Map(this.#all)
@@ -37,7 +37,7 @@ export class VoterLimits {
     this.#store?.save(all)
   }
 
-  /** Takes over the leader's limits: an id, its bytes, and so on. */
+  /** Adopts the leader's limits, given as pairs of an id and a number of bytes. */
   replace(pairs: readonly number[]): void {
     const ids = pairs.filter((_, i) => i % 2 === 0)
     for (const id of this.#all.keys()) if (!ids.includes(id)) this.set(id, undefined)

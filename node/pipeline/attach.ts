@@ -9,14 +9,18 @@ import type { Session } from '../sessions/tracker.ts'
 import { type Connection, Phase } from './connection.ts'
 import type { Pipeline } from './pipeline.ts'
 
-/** The only way a client learns that its session is over (client.md "Re-attaching a session"). */
+/**
+ * Refuses a session, which is the only way for a client to learn that its session is over
+ * (client.md "Re-attaching a session").
+ */
 export function refuseSession(
   pipeline: Pipeline,
   connection: Connection,
   id: SessionId,
   reason: string,
 ): void {
-  // The answer is final, and the session may have begun under a newer leader.
+  // Don't say so if the leader may be outdated. The answer is final, and the session may have begun
+  // under a newer leader.
   if (pipeline.role !== 'readOnly' && pipeline.ports.ensemble?.isLeaseOverdue === true) {
     connection.close('the leader may be outdated, and does not know the session')
     return
@@ -26,7 +30,7 @@ export function refuseSession(
   connection.endAfterFlush('invalid session')
 }
 
-/** The session exists: tells the client, whose next frames are then read. */
+/** Tells the client that its session exists, and starts reading its next frames. */
 export function attach(
   pipeline: Pipeline,
   connection: Connection,

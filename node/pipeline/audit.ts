@@ -17,7 +17,10 @@ export interface AuditedRequest {
   readonly frame: Uint8Array | undefined
 }
 
-/** Each member records the requests of its own clients. */
+/**
+ * Writes the audit events of a transaction. Each member records only the requests of its own
+ * clients.
+ */
 export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn): void {
   const { connection } = asked
   const { body } = txn
@@ -55,7 +58,10 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
 
 type Described = Omit<AuditEvent, 'result'>
 
-/** The requested operation, whether it succeeded or not; undefined: it is not audited. */
+/**
+ * Describes the requested operation, whether or not it succeeded. Returns undefined if it isn't
+ * audited.
+ */
 function wantedBy({ type, frame }: AuditedRequest): Described | undefined {
   const operation = operationOf(type)
   if (operation?.route !== 'write' || operation.audit === undefined) return undefined

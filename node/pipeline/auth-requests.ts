@@ -1,6 +1,6 @@
 /**
- * auth (100) and sasl (102), which wait for no write (client.md "Authentication and ACLs" and
- * "SASL").
+ * Handles auth (100) and sasl (102), which never wait for a write (client.md "Authentication and
+ * ACLs" and "SASL").
  */
 import { TOKEN_MAX_BYTES } from '../../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -15,13 +15,16 @@ import { Pause } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
-/** Most ids of one connection, and their greatest length: every ACL check compares all of them. */
+/**
+ * The limits for the number and length of a connection's ids, because every ACL check compares all
+ * of them.
+ */
 export const AUTH_IDS_MAX: number = 100
 const AUTH_ID_CHARACTERS_MAX = 1000
 
 const FAILED: AuthOutcome = { outcome: 'failed' }
 
-/** Why a connection must authenticate before it is served; undefined: nothing is missing. */
+/** Returns why a connection must authenticate before it is served, or undefined if it needn't. */
 export function missingAuth(pipeline: Pipeline, connection: Connection): string | undefined {
   const { auth, client } = pipeline.config
   const { ids } = connection
@@ -33,7 +36,10 @@ export function missingAuth(pipeline: Pipeline, connection: Connection): string 
   return 'no id of an enforced scheme'
 }
 
-/** An id lasts as long as its connection. The session stays, and its client must log in again. */
+/**
+ * Closes the connections of removed users, because an id lasts as long as its connection. The
+ * sessions survive, and their clients must log in again.
+ */
 export function closeRemovedUsers(pipeline: Pipeline, isKnown: (user: string) => boolean): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
@@ -44,7 +50,7 @@ export function closeRemovedUsers(pipeline: Pipeline, isKnown: (user: string) =>
   })
 }
 
-/** The `type` of the request is ignored. */
+/** Handles an auth request, whose `type` field is ignored. */
 export function handleAuth(
   pipeline: Pipeline,
   connection: Connection,
@@ -78,7 +84,8 @@ export function handleAuth(
     case 'failed':
       pipeline.stats.authFailedCount++
       pipeline.ports.log.warn('authentication failed', {
-        // Text from an unauthenticated client, which may be as long as a request.
+        // Shorten the text, which comes from an unauthenticated client and may be as long as a
+        // request.
         scheme: scheme?.slice(0, 100),
         client: connection.client,
       })
@@ -107,7 +114,7 @@ function addIds(pipeline: Pipeline, connection: Connection, ids: readonly Id[]):
   if (missingAuth(pipeline, connection) === undefined) endTrial(pipeline, connection)
 }
 
-/** `buffer token` in both directions, until both sides are done. */
+/** Handles one SASL step. Both sides send a `buffer token` until they are done. */
 export function handleSasl(
   pipeline: Pipeline,
   connection: Connection,
@@ -140,8 +147,9 @@ export function handleSasl(
 }
 
 /**
- * A thousand log-ins in one round of the event loop would delay all other sessions. So `answer` may
- * run in a later round, and the connection waits until then. Returns whether it continues now.
+ * Spreads expensive logins over time. A thousand of them in one round of the event loop would delay
+ * all other sessions. So `answer` may run in a later round, and the connection waits until then.
+ * Returns whether it continues now.
  */
 function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boolean): boolean {
   let continues = false
@@ -208,7 +216,7 @@ function refuseSasl(
   return false
 }
 
-/** Unlike other failed replies, these have a body. */
+/** Sends a SASL reply. Unlike other replies, it has a body even if it reports an error. */
 function sendToken(
   pipeline: Pipeline,
   connection: Connection,

@@ -31,7 +31,10 @@ import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 
 const entryReader = new Reader(undefined, ANY_FIELD, true)
 
-/** On a standalone member everything up to here is durable and thereby committed. */
+/**
+ * Applies the transactions of a standalone server up to `upTo`, which are committed because they
+ * are durable.
+ */
 export function deliver(pipeline: Pipeline, upTo: Zxid): void {
   const { proposed } = pipeline
   pipeline.turn(() => {
@@ -58,7 +61,7 @@ export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: bool
   }
 }
 
-/** A write that this member prepared is committed. */
+/** Applies a committed write that this member has prepared. */
 function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   invariant(pipeline.proposed.shift() === request, 'own proposals are committed in their order')
   pipeline.limits.answered(request)
@@ -82,8 +85,9 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
 }
 
 /**
- * A transaction that another member prepared; a client here may wait for it. If it is not
- * committed yet, it may still be undone, so that client gets no reply and its connection closes.
+ * Applies a transaction that another member has prepared, and for which a client here may be
+ * waiting. If it is not committed yet, it may still be undone, so that client gets no reply and its
+ * connection closes.
  */
 function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): void {
   const found = pipeline.sentToLeader.askedBy(pipeline.sessions, txn)
@@ -93,7 +97,8 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   apply(pipeline, txn, asked !== undefined, false)
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
-  // If the cause is memory and not the disk, the leader still takes other writes.
+  // Hold back further writes only if the leader's disk is full. If memory is the cause, the leader
+  // still accepts other writes.
   const isSmall = found !== undefined && found.request.heavy === undefined
   if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
@@ -108,10 +113,9 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
 }
 
 /**
- * The session has sent a sync and then a write, and the write is committed before the sync is
+ * Handles a session that sent a sync and then a write, if the write is committed before the sync is
  * confirmed. A quorum has then followed the leader since the sync arrived, which is all that the
- * sync waits for. So the sync and the reads behind it are answered first, before the tree
- * changes.
+ * sync waits for. So the sync and the reads behind it are answered first, before the tree changes.
  */
 function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: Waiting): void {
   for (let next = connection.waiting.peek(); next !== request; next = connection.waiting.peek()) {
@@ -149,7 +153,9 @@ function resultWriter(pipeline: Pipeline, { type }: TxnBody, isFailed: boolean):
   }
 }
 
-/** The result of one operation, alone or inside a multi (client.md "Operations and records"). */
+/**
+ * Writes the result of one operation, alone or inside a multi (client.md "Operations and records").
+ */
 function writeResult(
   { database }: Pipeline,
   out: Writer,
@@ -162,7 +168,7 @@ function writeResult(
   if (operation?.route === 'write') operation.writeResult?.(out, database.tree, body, node)
 }
 
-/** After a closeSession: forgets the session, and closes a connection that still carries it. */
+/** After a closeSession, forgets the session, and closes a connection that still carries it. */
 function settleSession(pipeline: Pipeline, txn: Txn, connection: Connection | undefined): void {
   if (txn.body.type !== OpCode.closeSession) return
   pipeline.sessions.global.remove(txn.clientId)
@@ -195,7 +201,7 @@ function answer(
     return
   }
   if (txn.body.type === OpCode.error) {
-    // As Apache: a failed operation does not count as the last one of a connection.
+    // As in Apache, a failed operation doesn't count as the connection's last one.
     connection.stats.lastOperation = undefined
     sendHeader(pipeline, connection, xid, txn.zxid, txn.body.err)
   } else {

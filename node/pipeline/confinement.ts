@@ -80,7 +80,8 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
       const { znode, flags } = create.read(reader, type)
       if (reader.position - position - znode.dataLength > PATH_AND_ACL_MAX_BYTES) return false
       const path = znode.pathOrNull ?? ''
-      // With a number behind it, the top of a subtree would become its sibling.
+      // Check the parent of a sequential znode, because the appended number would turn the top of a
+      // subtree into its sibling.
       return mayChange(subtrees, isSequentialMode(flags) ? parentOf(path) : path)
     }
     case OpCode.delete:
@@ -99,13 +100,16 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
   }
 }
 
-/** After a change of the users. A connection that has lost a subtree may have watches there. */
+/**
+ * Applies changed subtrees to the open connections. A connection that has lost a subtree may still
+ * have watches there.
+ */
 export function updateConfinements(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       const user = connection.ids.find(({ scheme }) => scheme === 'sasl')?.id
       const { sasl } = pipeline.schemes
-      // A removed user may stay connected, and must not gain by its removal.
+      // A removed user may stay connected, and must not gain access by being removed.
       if (user === undefined || sasl?.hasUser(user) !== true) continue
       const [before = ['/'], now] = [connection.subtrees, sasl.subtreesOf(user)]
       if (now === undefined || before.every(top => mayChange(now, top))) connection.subtrees = now

@@ -28,7 +28,7 @@ import type { TurnTime } from './turn.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
-  /** Sends bytes[0, length). True when the bytes may be reused at once. */
+  /** Sends bytes[0, length). Returns true if the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
   /**
    * Sends the parts in one write without copying them, and returns as `send` does. It is only
@@ -37,8 +37,8 @@ export interface Transport {
    */
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   /**
-   * Bytes handed over that the operating system has not taken yet. If they reach
-   * `SMALL_OUTPUT_BYTES`, its owner calls `Pipeline.drained` when they have left.
+   * The bytes that the operating system hasn't accepted yet. If they reach `SMALL_OUTPUT_BYTES`,
+   * the transport's owner calls `Pipeline.drained` when they have left.
    */
   queuedBytes(): number
   /** Bytes that it has received while it was paused. */
@@ -49,14 +49,14 @@ export interface Transport {
   end(): void
   /** Closes immediately. */
   destroy(): void
-  /** As `destroy`, with a TCP reset if there is a socket. */
+  /** Like `destroy`, but sends a TCP reset if there is a socket. */
   reset?(): void
-  /** Its owner calls `MemoryBudget.forget` when it has closed. */
+  /** If true, the transport's owner calls `MemoryBudget.forget` once it has closed. */
   readonly reportsClose?: boolean
 }
 
 export interface Remote {
-  /** Numeric, as Java writes it. */
+  /** The numeric address, as Java writes it. */
   readonly address: string
   readonly port: number
   /** Subject of the client's certificate. */
@@ -66,7 +66,7 @@ export interface Remote {
 /** The port that accepted a connection. */
 export interface Listener {
   readonly secure: boolean
-  /** Sessions, reads and watches only. */
+  /** If true, the port allows only sessions, reads and watches. */
   readonly isReadOnly?: boolean
 }
 
@@ -81,7 +81,7 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly traffic: Pick<Traffic, 'notified'>
   readonly queue: FairQueue<Connection>
   readonly limits: {
-    /** The size of its request that waits to be taken. */
+    /** The size of the connection's request that is waiting for admission. */
     throttledBytes(connection: Connection): number
     readonly sessions: {
       readonly watchRefusal: (
@@ -93,7 +93,10 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
       ) => ErrorCode
     }
   }
-  /** The connection ended; called once. `isRefused`: because of what the client has sent. */
+  /**
+   * Called once when the connection has ended. `isRefused` says that the cause was something that
+   * the client sent.
+   */
   closed(connection: Connection, reason: string, isRefused: boolean): void
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
@@ -101,7 +104,7 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   wake(connection: Connection): void
   /** Restarts the timeout of the session. */
   touch(connection: Connection, session: Session): void
-  /** As FrameHandler, with the connection. */
+  /** Like the methods of FrameHandler, but with the connection as an argument. */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
 }
@@ -113,16 +116,16 @@ const CHUNK_BYTES = 256
 /** Notifications above this size are sent before the turn ends. */
 const EVENTS_LEAVE_BYTES = 64 << 10
 
-/** What a connection needs with its socket, in the process and in the kernel. */
+/** The memory of a connection and its socket, in the process and in the kernel. */
 const PLAIN_BYTES: number = 10 << 10
 const TLS_BYTES: number = 64 << 10
 const ID_BYTES = 64
-/** Clients ping after a third of their session timeout. After this part, a ping is overdue. */
+/** The share of the session timeout after which a ping is overdue. Clients ping after a third. */
 const SILENT_PART = 0.4
 
 /** The state of a connection. */
 export const Phase = {
-  /** No ConnectRequest yet; a four-letter word may come instead. */
+  /** The connection hasn't sent a ConnectRequest yet, and may send a four-letter word instead. */
   fresh: 0,
   /** Its session is being created or checked; no frames are taken. */
   attaching: 1,
@@ -145,11 +148,11 @@ export class Connection implements Watcher, FrameHandler, Holder {
   readonly establishedAtMs: number
   phase: Phase = Phase.fresh
   session: Session | undefined = undefined
-  /** The session that it continues, while a learner asks its leader about that. */
+  /** The session that the client wants to resume, while a learner asks its leader about it. */
   wanted: Pick<Session, 'id' | 'timeoutMs'> | undefined = undefined
-  /** Authenticated identities; `ip` from the start. */
+  /** The connection's identities. It has one of the scheme `ip` from the start. */
   readonly ids: Id[]
-  /** The memory of those that the client has added. */
+  /** The memory of the identities that the client has added. */
   idBytes = 0
   /** Set from the first SASL token on. */
   sasl: SaslSide | undefined = undefined
@@ -157,13 +160,13 @@ export class Connection implements Watcher, FrameHandler, Holder {
   subtrees: Subtrees | undefined = undefined
   /** Writes in flight and the requests behind them, oldest first. */
   readonly waiting: Ring<Waiting> = new Ring()
-  /** Replies carry the read-only byte when the ConnectRequest had it. */
+  /** Whether the ConnectRequest had the read-only byte, which the reply must then carry too. */
   hasReadOnlyByte = false
-  /** Monotonic: when the client was last heard from. */
+  /** When the client was last heard from, by the monotonic clock. */
   heardAtMs: number
   /** When its last bytes arrived; they may have waited while other clients were served. */
   cameAtMs: number
-  /** Monotonic: when this connection last restarted the timeout of its session. */
+  /** When this connection last restarted its session's timeout, by the monotonic clock. */
   touchedAtMs = 0
   /** Set while a learner must not send before its leader has confirmed the session. */
   doubt: { isAsked: boolean } | undefined = undefined
@@ -205,7 +208,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.session?.id ?? (0n as SessionId)
   }
 
-  /** `address:port`, for the log. */
+  /** The client's `address:port`, for the log. */
   get client(): string {
     return `${this.remote.address}:${this.remote.port}`
   }
@@ -323,7 +326,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#isHungUp
   }
 
-  /** Takes no further request. Repeating a reason is harmless. */
+  /** Stops taking requests for a reason. Pausing twice for the same reason is harmless. */
   pause(reason: Pause): void {
     this.#pauses |= reason
     this.adjustReading()
@@ -368,7 +371,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.waiting.peek()?.waits === 'turn' || this.hasLongReply || this.#hasRequestWith()
   }
 
-  /** The socket of a paused connection is paused too, unless the member has to read ahead. */
+  /**
+   * Pauses or resumes the socket. It is paused while the connection is, unless the member has to
+   * read ahead.
+   */
   adjustReading(): void {
     const isFull = this.isQueued && this.unreadBytes >= QUEUED_MAX_BYTES
     const mustPause = (isFull || this.isPausedExceptFor(Pause.turn)) && !this.#mayReadAhead
@@ -378,7 +384,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     else this.transport.resume()
   }
 
-  /** It begins only with a full socket, because other pauses end without the client's help. */
+  /**
+   * Whether to read ahead. That only begins when the socket's output is full, because other pauses
+   * end without the client's help.
+   */
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
     if (this.#readAhead?.hasCredit === true) return true
@@ -472,7 +481,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.isOpen && (acl === OPEN_ACL || mayAccess(this.schemes, acl, Perms.read, this.ids))
   }
 
-  /** Whether it may set this watch: `ok`, or the error. `isRestored`: by setWatches. */
+  /**
+   * Returns `ok` if the connection may set this watch, and otherwise the error. `isRestored` says
+   * that it comes from setWatches.
+   */
   watchRefusal(
     watches: Watches,
     path: AnyPath,
@@ -490,7 +502,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.output.withholdsReply
   }
 
-  /** The gate may have opened: withheld output is offered again when the turn ends. */
+  /** Offers withheld output again at the end of the turn, because the gate may have opened. */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()
   }
@@ -503,7 +515,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#owner.watches.bytesOf(this)
   }
 
-  /** Writes in flight stay when the connection ends, so `Lanes` limits those. */
+  /**
+   * The memory of waiting requests. Writes in flight aren't included, because they outlive the
+   * connection and `Lanes` limits them.
+   */
   requestBytes(): number {
     const { transport, waiting } = this
     let bytes = this.unreadBytes + (transport.unreadBytes?.() ?? 0)
@@ -528,7 +543,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Memory runs short: discards the pending output and sends nothing more. The connection is
+   * Discards the pending output and sends nothing more, because memory is short. The connection is
    * closed soon after.
    */
   drop(): void {
@@ -555,7 +570,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * As `close`, for a client that must learn of it now. An orderly close would wait behind data
+   * Like `close`, for a client that must learn of it now. An orderly close would wait behind data
    * whose acknowledgements are lost.
    */
   reset(reason: string): void {
@@ -564,7 +579,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * As `close`, but logs a warning: the client is told no reason and will retry the same request.
+   * Like `close`, but logs a warning, because the client isn't told the reason and will retry the
+   * same request.
    */
   refuse(reason: string): void {
     this.#destroy(reason, true)

@@ -38,7 +38,7 @@ export class Drain {
   readonly #startedMs: number
   readonly #reason: string
 
-  /** From now on no new client is served. */
+  /** Starts the drain. No new client is served from now on. */
   constructor(pipeline: Pipeline, reason: string, nowMs: number) {
     this.#pipeline = pipeline
     this.#reason = reason
@@ -47,7 +47,7 @@ export class Drain {
     pipeline.isServing = false
   }
 
-  /** True when no connection is left. Call it right after the sockets were read. */
+  /** Returns true when no connection is left. Call it right after the sockets were read. */
   poll(nowMs: number): boolean {
     const { connections } = this.#pipeline
     const tookMs = nowMs - this.#startedMs
@@ -67,7 +67,7 @@ export class Drain {
 
 /** Ends each of the given connections at a moment when it awaits no reply. */
 export class IdleCloser {
-  /** Has the last word before each close. */
+  /** Asked before each close, which it can veto. */
   mayClose: (connection: Connection) => boolean = () => true
   readonly #pipeline: Pipeline
   readonly #connections: ReadonlySet<Connection>
@@ -82,7 +82,7 @@ export class IdleCloser {
   #closedWithReply = 0
   #isReading = true
 
-  /** Takes `pipeline.onFlushed` over, also from an earlier closer. */
+  /** Takes over `pipeline.onFlushed`, even from an earlier closer. */
   constructor(
     pipeline: Pipeline,
     connections: ReadonlySet<Connection>,
@@ -102,9 +102,9 @@ export class IdleCloser {
   }
 
   /**
-   * Call it repeatedly, right after the sockets were read: a client that seems idle may already
-   * have sent a request. A client is idle after `idleMs` of silence, or `afterReplyMs` if it has
-   * had a reply since the start.
+   * Closes the idle connections. Call it repeatedly, right after the sockets were read: a client
+   * that seems idle may already have sent a request. A client is idle after `idleMs` of silence, or
+   * `afterReplyMs` if it has had a reply since the start.
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
     const maxClosed = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
@@ -120,7 +120,10 @@ export class IdleCloser {
     })
   }
 
-  /** For clients that always have requests in flight. Their further requests get no reply. */
+  /**
+   * Stops reading from clients that always have requests in flight. Their further requests get no
+   * reply.
+   */
   stopReading(): void {
     if (!this.#isReading) return
     this.#isReading = false
@@ -147,7 +150,9 @@ export class IdleCloser {
     return !connection.isPausedExceptFor(Pause.drain)
   }
 
-  /** The connection's pending replies have left. This may be the moment to end it. */
+  /**
+   * Called when a connection's pending replies have been sent, which may be the moment to end it.
+   */
   #onFlushed(connection: Connection): void {
     if (!this.#connections.has(connection) || !this.mayClose(connection)) return
     const nowMs = this.#pipeline.time.nowMs

@@ -13,7 +13,7 @@ import type { Connection } from './connection.ts'
 import type { NeededRight, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 
-/** The error that refuses the write here, or `ok`. The reader's position does not change. */
+/** Returns the error that refuses the write here, or `ok`. The reader's position doesn't change. */
 export function checkEagerly(
   pipeline: Pipeline,
   connection: Connection,
@@ -54,7 +54,7 @@ function check(
   return mayAccess(schemes, database.tree.acl(node), perm, ids) ? ErrorCode.ok : ErrorCode.noAuth
 }
 
-/** Null: there is no parent to check. */
+/** Returns the parent's path, or null if there is no parent to check. */
 function parentPath(path: string | null): string | null {
   return path?.includes('/') === true ? parentOf(path) : null
 }

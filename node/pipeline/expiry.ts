@@ -74,7 +74,10 @@ export class RoleTasks {
   }
 }
 
-/** After recovery or an election all session time-outs start again (client.md "Session expiry"). */
+/**
+ * Tracks all sessions with a fresh timeout, after a start or an election (client.md "Session
+ * expiry").
+ */
 export function adoptSessions(pipeline: Pipeline): void {
   const { database, ports } = pipeline
   const tracker = pipeline.sessions.global
@@ -133,8 +136,9 @@ export function expireSessions(pipeline: Pipeline): number {
 }
 
 /**
- * Tells a client whose requests do not arrive, before its session expires. That happens as late as
- * possible, because the client may only pause. A learner does not know the leader's buckets.
+ * Resets the connection of a silent client before its session expires, so that the client notices.
+ * That happens as late as possible, because the client may only have paused. A learner can't wait
+ * as long, because it doesn't know the leader's expiry time.
  */
 function disconnectSilent(
   { role, sessions }: Pipeline,

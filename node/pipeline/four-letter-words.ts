@@ -39,7 +39,8 @@ export function onBadLength(
   connection.stats.received++
   pipeline.stats.packetsReceived++
   if (answer === undefined) {
-    // Browsers, probes and scanners send text. As a length it would look like a limit to raise.
+    // Browsers, probes and scanners send text. Reporting that as a frame length would wrongly
+    // suggest raising a limit.
     const isText = /^[ -~]+$/.test(word)
     const what = `it begins with "${word}", which is neither a request nor a four-letter word`
     connection.refuse(isText ? what : refusalReason(pipeline, length, bytes))

@@ -10,7 +10,7 @@ import type { WantedSession } from './limits/connection-throttle.ts'
 import { openLocalSession, reattachLocal } from './local-sessions.ts'
 import type { Pipeline } from './pipeline.ts'
 
-/** The first frame of a connection. No further frame is taken until the session exists. */
+/** Handles the first frame of a connection. No further frame is taken until the session exists. */
 export function handleConnect(pipeline: Pipeline, connection: Connection, reader: Reader): boolean {
   pipeline.metrics.connection_request_count.value++
   pipeline.metrics.connection_token_deficit.observe(pipeline.limits.connectRequests.deficit)
@@ -29,7 +29,9 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
   return false
 }
 
-/** ConnectRequests wait from now on, because a refused client would back off for much longer. */
+/**
+ * Makes ConnectRequests wait from now on, because a refused client would back off for much longer.
+ */
 export function holdConnects(pipeline: Pipeline): void {
   pipeline.awaitingElection ??= new Map()
 }
@@ -48,7 +50,7 @@ export function releaseConnects(pipeline: Pipeline): void {
   })
 }
 
-/** Returns whether the connection has its session already. */
+/** Handles a ConnectRequest. Returns whether the connection already has its session. */
 function connect(pipeline: Pipeline, connection: Connection, request: ConnectRequest): boolean {
   const refusal = refusalOf(pipeline, connection, request)
   if (refusal !== undefined) {
@@ -92,8 +94,8 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
 
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
   const { client, sessions } = pipeline.config
-  // Clients authenticate once they have a session. It stays local until then, so a client that
-  // does not authenticate causes no transaction.
+  // Clients authenticate once they have a session. The session stays local until they have, so a
+  // client that does not authenticate causes no transaction.
   const isOnTrial =
     client.tlsRequired && !connection.listener.secure && pipeline.role !== 'readOnly'
   if (sessions.localEnabled || isOnTrial) openLocalSession(pipeline, connection, timeoutMs)
@@ -104,7 +106,7 @@ function isAttached(connection: Connection): boolean {
   return connection.phase === Phase.attached
 }
 
-/** The reason to close the connection without a reply; undefined: it continues. */
+/** Returns the reason to close the connection without a reply, or undefined if it may continue. */
 function refusalOf(
   pipeline: Pipeline,
   { listener }: Connection,

@@ -18,14 +18,17 @@ import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { prepareForwarded, proposeForwardedSession } from './prepare.ts'
 
-/** A quorum has confirmed the sync. */
+/** Answers a sync that a quorum has confirmed. */
 export function syncConfirmed(pipeline: Pipeline, token: number): void {
   const open = pipeline.leaderSyncs.get(token)
   pipeline.leaderSyncs.delete(token)
   if (open !== undefined) answerSync(pipeline, open.connection, open.sync)
 }
 
-/** A sync of this member's own client. A quorum confirms it before the reply (ZOOKEEPER-1675). */
+/**
+ * Handles a sync from this member's own client. A quorum confirms it before the reply
+ * (ZOOKEEPER-1675).
+ */
 export function syncOnLeader(
   pipeline: Pipeline,
   connection: Connection,
@@ -36,7 +39,10 @@ export function syncOnLeader(
   pipeline.ports.ensemble?.sync(token, undefined)
 }
 
-/** REQUEST or REVALIDATE from the learner on `link`. An unreadable packet is logged and dropped. */
+/**
+ * Handles a REQUEST or REVALIDATE from the learner on `link`. An unreadable packet is logged and
+ * dropped.
+ */
 export function onForwarded(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
   try {
     if (packet.type === PacketType.revalidate) onRevalidate(pipeline, link, packet)
@@ -93,7 +99,10 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
   pipeline.ports.ensemble?.answer(link, answer)
 }
 
-/** Sessions that a learner has heard from. An observer master passes them on to the leader. */
+/**
+ * Handles the sessions that a learner has heard from. An observer master passes them on to the
+ * leader.
+ */
 export function onTouches(pipeline: Pipeline, link: number, touches: Uint8Array): void {
   try {
     const isLeader = pipeline.role === 'leader'

@@ -27,7 +27,7 @@ import { ForwardedWrite, type OpenSync } from './request.ts'
 
 const ROOT_PATH: Uint8Array = new Writer().string('/').copy()
 
-/** The leader has answered a SYNC or REVALIDATE. */
+/** Handles the leader's answer to a SYNC or REVALIDATE. */
 export function onAnswer(pipeline: Pipeline, packet: QuorumPacket): void {
   if (packet.type === PacketType.sync) {
     const open = pipeline.sentToLeader.takeSync()
@@ -59,7 +59,10 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   open.connection.resumeFrames()
 }
 
-/** The connection waits until the ensemble has confirmed the sync. `request` is its whole frame. */
+/**
+ * Makes the connection wait until the ensemble has confirmed the sync. `request` is its whole
+ * frame.
+ */
 export function beginSync(
   pipeline: Pipeline,
   connection: Connection,
@@ -134,7 +137,7 @@ export function forwardUpgrade(pipeline: Pipeline, session: Session): void {
   send(pipeline, session.id, 0, OpCode.createSession, body, [])
 }
 
-/** Only the leader knows whether a session is still alive. */
+/** Asks the leader about a session, because only the leader knows whether it is still alive. */
 export function revalidate(
   pipeline: Pipeline,
   connection: Connection,
@@ -160,7 +163,10 @@ export function claimSession(
   sendRevalidate(pipeline, connection, id, timeoutMs, true)
 }
 
-/** Only asks: the client may have left this connection, and must keep its newer one. */
+/**
+ * Asks whether a session is alive without claiming it, because the client may have moved to a newer
+ * connection.
+ */
 export function confirmSession(pipeline: Pipeline, connection: Connection, session: Session): void {
   sendRevalidate(pipeline, connection, session.id, session.timeoutMs, false)
 }
@@ -182,7 +188,7 @@ function sendRevalidate(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  // No leader reads the path or the ids, and long ones would fill the link.
+  // Leave out a long path or long ids. No leader reads them, and they would fill the link.
   const isLong = request.length + connection.idBytes > UNWEIGHED_BYTES
   const body = new Reader(isLong ? ROOT_PATH : request.subarray(REQUEST_HEADER_BYTES))
   const ids = isLong ? [] : connection.ids

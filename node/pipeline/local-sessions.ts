@@ -43,7 +43,7 @@ export function reattachLocal(
   return true
 }
 
-/** closeSession of a local session needs no transaction, because the session owns no znodes. */
+/** Closes a local session. That needs no transaction, because the session owns no znodes. */
 export function closeLocalSession(
   pipeline: Pipeline,
   connection: Connection,
@@ -78,7 +78,7 @@ export function admitLocalWrite(
   return false
 }
 
-/** The client has authenticated, so it may have a global session. */
+/** Lets a session become global now that its client has authenticated. */
 export function endTrial(pipeline: Pipeline, { session }: Connection): void {
   if (session?.isLocal === true && !pipeline.config.sessions.localEnabled)
     upgrade(pipeline, session)

@@ -1,6 +1,6 @@
 /**
- * All that a connection has to send, in order. Usually that is one buffer, which goes to the socket
- * at the end of the turn. Output that cannot leave yet waits in a queue:
+ * Everything that a connection has to send, in order. Usually that is one buffer, which goes to the
+ * socket at the end of the turn. Output that cannot leave yet waits in a queue:
  *
  *   buffer of this turn -> withheld by the gate -> waiting for room in the socket -> socket
  */
@@ -42,7 +42,7 @@ export interface OutputOwner<Client> {
 }
 
 interface Insert {
-  /** An offset in the buffer. */
+  /** The offset in the buffer at which the stream is inserted. */
   readonly at: number
   readonly stream: Stream
 }
@@ -52,11 +52,11 @@ export class Output<Client extends Receiver> {
   readonly #client: Client
   readonly #sink: Sink
   #buffer: Writer | undefined = undefined
-  /** The part of the buffer that is notifications. */
+  /** How many bytes of the buffer are notifications. */
   #eventBytes = 0
   #inserts: Insert[] | undefined = undefined
   #queue: Ring<Stream> | undefined = undefined
-  /** The queue begins with bytes that have passed the gate, and ends with those that have not. */
+  /** The number of bytes at the start of the queue that have passed the gate. The rest haven't. */
   #passedBytes = 0
   #withheldBytes = 0
   #withholdsReply = false
@@ -68,9 +68,9 @@ export class Output<Client extends Receiver> {
   #lentPiece: Writer | undefined = undefined
   /** Shared bytes that the socket has not finished sending. */
   #lentShared: SharedBytes | undefined = undefined
-  /** Their size after `close`, when the cache no longer counts them. */
+  /** The size of those shared bytes after `close`, when the cache no longer counts them. */
   #abandonedBytes = 0
-  /** The buffer has only notifications, which wait for the connection's turn. */
+  /** True if the buffer has only notifications, which wait for the connection's turn. */
   #isPostponed = false
   #isClosed = false
 
@@ -85,7 +85,7 @@ export class Output<Client extends Receiver> {
     return this.#buffer?.length ?? 0
   }
 
-  /** All that was ever handed to the socket. */
+  /** The total bytes that were ever handed to the socket. */
   get sentBytes(): number {
     return this.#sentBytes
   }
@@ -103,7 +103,7 @@ export class Output<Client extends Receiver> {
     return this.#withholdsReply
   }
 
-  /** Some output is written only as fast as the client reads it. */
+  /** Whether some output is produced only as fast as the client reads it. */
   get isStreaming(): boolean {
     if (this.#inserts !== undefined || this.#passedBytes > 0) return true
     return this.#withheldBytes > this.#copiedBytes
@@ -173,7 +173,7 @@ export class Output<Client extends Receiver> {
     this.#lentShared = undefined
   }
 
-  /** The bytes of the stream follow what the buffer has now. */
+  /** Inserts a stream, whose bytes follow the current content of the buffer. */
   insert(stream: Stream | undefined): void {
     if (stream !== undefined) (this.#inserts ??= []).push({ at: this.writer().length, stream })
   }
@@ -183,7 +183,7 @@ export class Output<Client extends Receiver> {
     return this.#inserts?.reduce((sum, { stream }) => sum + stream.leftBytes, 0) ?? 0
   }
 
-  /** One turn may make output for thousands of connections. */
+  /** Sends large output early, because one turn may produce output for thousands of connections. */
   flushIfLarge(): void {
     if (this.#buffer !== undefined && this.#owner.outputs.isLarge(this.#buffer)) this.flush()
   }
@@ -222,8 +222,8 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate
-   * does not matter: the connection ends at once, so the client cannot rely on these bytes.
+   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate is
+   * ignored, because the connection ends at once, so the client cannot rely on these bytes.
    */
   end(streamedMaxBytes: number): void {
     this.flush()
@@ -295,7 +295,10 @@ export class Output<Client extends Receiver> {
     if (!mayWait || !this.#client.yieldIfBusy()) this.sendQueued()
   }
 
-  /** A borrowed buffer may be far larger than its content, so the queue does not keep it. */
+  /**
+   * Copies bytes into the queue. It doesn't keep a borrowed buffer, which may be far larger than
+   * its content.
+   */
   #copy({ bytes }: Writer, from: number, to: number): void {
     if (from === to) return
     const last = this.#queue?.at(this.#queue.length - 1)
@@ -335,7 +338,7 @@ export class Output<Client extends Receiver> {
 
   /**
    * If shared bytes come next, sends them without a copy, in one write with the header before them
-   * and the Stat behind them. Returns false if the next piece has to be copied instead.
+   * and the Stat after them. Returns false if the next piece has to be copied instead.
    */
   #sendShared(): boolean {
     const { memory, outputs } = this.#owner

@@ -7,15 +7,15 @@ export const Pause = {
   backPressure: 1,
   /** It is in the `FairQueue`. */
   turn: 2,
-  /** Its session is above `session.maxRequestsPerSecond`. */
+  /** The connection's session is above `session.maxRequestsPerSecond`. */
   requestRate: 4,
-  /** It writes too fast for a voter that is catching up. */
+  /** The connection writes too fast for a voter that is catching up. */
   writePace: 8,
-  /** Its SASL token waits to be checked. */
+  /** The connection's SASL token is waiting to be checked. */
   login: 16,
   /** The member has no role at the moment. */
   noRole: 32,
-  /** The member is about to close it. */
+  /** The member is about to close the connection. */
   drain: 64,
 } as const
 export type Pause = (typeof Pause)[keyof typeof Pause]

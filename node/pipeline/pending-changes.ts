@@ -33,7 +33,10 @@ import {
 
 const INT_MAX = 2 ** 31 - 1
 const SLASH = 0x2f
-/** Stats are slices of shared arrays: an array for each of them costs ten times as much. */
+/**
+ * Stats are slices of shared arrays, because a separate array for each would cost ten times as
+ * much.
+ */
 const STATS_PER_ARRAY = 256
 
 const NO_STAT = new Int32Array(WORDS)
@@ -47,7 +50,10 @@ export class PendingChanges {
   readonly #tree: DataTree
   readonly #nodes = new PendingTable()
   readonly #inOrder = new Ring<PendingNode>()
-  /** Pending ephemeral znodes by session: a session may end together with thousands of others. */
+  /**
+   * The pending ephemeral znodes, indexed by session, because thousands of sessions may end
+   * together.
+   */
   readonly #ephemerals = new Map<bigint, Set<PendingNode>>()
   /**
    * The nodes that the current transaction changed, and what was pending for their paths before.
@@ -73,7 +79,7 @@ export class PendingChanges {
     this.#digest.copyFrom(tree.digests.sum)
   }
 
-  /** Paths with a pending change. */
+  /** The number of paths with a pending change. */
   get size(): number {
     return this.#nodes.size
   }
@@ -91,7 +97,10 @@ export class PendingChanges {
     return this.#digest.value
   }
 
-  /** What the current transaction adds to the memory of the tree; negative: it frees some. */
+  /**
+   * What the current transaction adds to the memory of the tree. The value is negative if it frees
+   * memory.
+   */
   get growthBytes(): number {
     return this.#growthBytes
   }
@@ -123,7 +132,7 @@ export class PendingChanges {
     this.#digestBefore.copyFrom(this.#digest)
   }
 
-  /** The current transaction is proposed: its changes stay pending. */
+  /** Keeps the changes of the current transaction as pending, because it is being proposed. */
   keep(): void {
     for (let i = 0; i < this.#touchedCount; i++) {
       const node = this.#touched[i]!
@@ -146,7 +155,7 @@ export class PendingChanges {
     this.#digest.copyFrom(this.#digestBefore)
   }
 
-  /** Everything up to `zxid` is in the tree now. */
+  /** Drops the pending changes up to `zxid`, which are in the tree now. */
   applied(zxid: Zxid): void {
     for (let node = this.#inOrder.peek(); node !== undefined; node = this.#inOrder.peek()) {
       if (node.zxid > zxid) break
@@ -160,7 +169,7 @@ export class PendingChanges {
     }
   }
 
-  /** For `Database.compact`. */
+  /** The callback to pass to `Database.compact`. */
   readonly onMoved: OnMoved = (id, newId, hash) => this.#nodes.moved(id, newId, hash)
 
   /**
@@ -173,12 +182,12 @@ export class PendingChanges {
     return this.lookupBytes(view, pathStart, pathLength)
   }
 
-  /** As `lookup`, for the parent of a znode other than the root. */
+  /** Like `lookup`, for the parent of a znode other than the root. */
   parentOf({ view, start, length }: PendingNode): PendingNode | undefined {
     return this.lookupBytes(view, start, parentLength(view, start, length))
   }
 
-  /** As `lookup`, for a path in bytes that must not change any more. */
+  /** Like `lookup`, for a path in bytes that must not change any more. */
   lookupBytes(view: DataView, start: number, pathLength: number): PendingNode | undefined {
     const length = pathLength === 1 && view.getUint8(start) === SLASH ? 0 : pathLength
     const hash = this.#tree.hashOf(view, start, length)
@@ -273,7 +282,7 @@ export class PendingChanges {
     this.#growthBytes += bytes
   }
 
-  /** The node to modify: a copy that belongs to the current transaction. */
+  /** Returns the node to modify, which is a copy that belongs to the current transaction. */
   #change(node: PendingNode): PendingNode {
     if (node.zxid === this.#zxid) return node
     if (node.zxid === NO_ZXID) {
@@ -311,7 +320,7 @@ export class PendingChanges {
     if (nodes?.size === 0) this.#ephemerals.delete(owner)
   }
 
-  /** Returns what was pending for the same path. */
+  /** Registers a pending node, and returns the one that was pending for the same path before. */
   #register(node: PendingNode): PendingNode | undefined {
     const before = this.#nodes.set(node)
     this.#touched[this.#touchedCount] = node

@@ -28,7 +28,7 @@ export class PendingNode {
   readonly view: DataView
   readonly start: number
   readonly length: number
-  /** The transaction that last changed it; 0 while it is as in the tree. */
+  /** The transaction that last changed the znode, or 0 while it is the same as in the tree. */
   zxid: Zxid
   exists = true
   childCount = 0
@@ -37,8 +37,8 @@ export class PendingNode {
   readonly words: Int32Array
   readonly base: number
   /**
-   * The znode of the tree that still has this value. NOT_FOUND: the value is data[dataStart,
-   * dataStart + dataLength); a length of -1 is null.
+   * The znode in the tree that still has this value. If it is NOT_FOUND, the value is
+   * data[dataStart, dataStart + dataLength), where a length of -1 means null.
    */
   valueOf: number = NOT_FOUND
   data: DataView = NO_VIEW
@@ -47,7 +47,7 @@ export class PendingNode {
   /** What the transaction `zxid` adds to the memory of the tree for this znode. */
   growthBytes = 0
   digest = 0
-  /** The digest is outdated, and the sum does not include it. */
+  /** True if the digest is outdated, and the sum does not include it. */
   isUndigested = false
 
   constructor(
@@ -145,7 +145,7 @@ export class PendingTable {
     }
   }
 
-  /** A znode of the tree has another id now. */
+  /** Updates the table after a znode of the tree has got a new id. */
   moved(id: number, newId: number, hash: number): void {
     const slots = this.#slots
     const mask = slots.length - 1

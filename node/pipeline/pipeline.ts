@@ -39,12 +39,12 @@ import { Traffic } from './traffic.ts'
 import { Outputs, SENT_AT_ONCE, TurnTime } from './turn.ts'
 import { type EnsembleState, WriteChecks } from './write-checks.ts'
 
-/** `learner`: follower or observer. */
+/** The roles that the pipeline distinguishes. A `learner` is a follower or an observer. */
 export type RoleName = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
 /** Stages that differ by role. */
 export interface RoleStages {
-  /** `pipeline.reader` is past the header. */
+  /** Handles a write. `pipeline.reader` is past the header. */
   readonly write: (
     pipeline: Pipeline,
     connection: Connection,
@@ -62,7 +62,10 @@ export interface RoleStages {
   ) => void
   /** Makes a local session global, under the same id. */
   readonly upgradeSession: (pipeline: Pipeline, session: Session) => void
-  /** Undefined: a sync is a read. `request` is its whole frame. */
+  /**
+   * Handles a sync, whose whole frame is `request`. If it is undefined, a sync is treated as a
+   * read.
+   */
   readonly sync:
     | ((pipeline: Pipeline, connection: Connection, request: Uint8Array) => void)
     | undefined
@@ -74,7 +77,9 @@ export interface RoleStages {
  */
 export interface Stages {
   readonly roles: Readonly<Record<RoleName, RoleStages>>
-  /** A whole frame from a client. False: take no further frame for now. */
+  /**
+   * Handles a whole frame from a client. Returns false if no further frame should be taken for now.
+   */
   readonly frame: (
     pipeline: Pipeline,
     connection: Connection,
@@ -82,7 +87,7 @@ export interface Stages {
     start: number,
     end: number,
   ) => boolean
-  /** A frame of an impossible length, which may be a four-letter word. */
+  /** Handles a frame of an impossible length, which may be a four-letter word. */
   readonly badLength: (
     pipeline: Pipeline,
     connection: Connection,
@@ -109,7 +114,7 @@ interface LastRole {
   askedIn: number
   /** Every transaction of an epoch below this one that will ever be committed is in the tree. */
   wholeBelow: number
-  /** When the role ended, and the database that held its clients' watches. */
+  /** When the role ended, and the database that held its clients' watches at that time. */
   loss: { readonly database: Database; readonly atMs: number } | undefined
 }
 
@@ -132,11 +137,11 @@ export class Pipeline implements ConnectionOwner {
   readonly sessions: Sessions
   readonly connections: Set<Connection> = new Set()
   readonly gate: SendGate
-  /** The gate has a question for the leader that has not left yet. */
+  /** True if the gate has a question for the leader that hasn't been sent yet. */
   #hasAsked = false
   /** Connections that have work, and wait for their turn. */
   readonly queue: FairQueue<Connection>
-  /** Back-pressure. */
+  /** The limits that provide back-pressure. */
   readonly limits: Limits
   readonly memory: MemoryBudget
   /** Set on a leader or a standalone member, while its role lasts. */
@@ -144,14 +149,17 @@ export class Pipeline implements ConnectionOwner {
   readonly #stages: Stages
   #isCompacting = false
 
-  /** Replaced only by a restore or with a new role, together with what is built on it. */
+  /**
+   * The database. It is replaced only by a restore or a new role, together with everything that is
+   * built on it.
+   */
   database!: Database
   checks!: WriteChecks
   /** zxid of the newest transaction, applied or in flight. */
   lastProposed!: Zxid
   /** The writes that this member has proposed and not yet applied, in zxid order. */
   readonly proposed: Ring<WriteRequest> = new Ring()
-  /** On a learner: compares its tree with the leader's. */
+  /** On a learner, compares its tree with the leader's. */
   #digestCheck!: DigestCheck
 
   /** Decides how this member handles requests. */
@@ -164,7 +172,7 @@ export class Pipeline implements ConnectionOwner {
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
   readonly sentToLeader: SentToLeader = new SentToLeader(() => this.keepWaitingSessions())
-  /** On a leader: the unconfirmed syncs of its own clients, by token. */
+  /** On a leader, the unconfirmed syncs of its own clients, by token. */
   readonly leaderSyncs: Map<number, OpenSyncOf> = new Map()
   nextSyncToken = 1
 
@@ -268,7 +276,7 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** Bytes from a client; `cameAtMs` says when they arrived. */
+  /** Handles bytes from a client. `cameAtMs` says when they arrived. */
   receive(connection: Connection, chunk: Uint8Array, cameAtMs?: number): void {
     const { queue, time } = this
     time.begin()
@@ -319,7 +327,10 @@ export class Pipeline implements ConnectionOwner {
     this.#isReviewed = true
   }
 
-  /** Flushed output may release connections held back; their replies are flushed as well. */
+  /**
+   * Ends a turn. Flushing output may release held-back connections, whose replies are then flushed
+   * as well.
+   */
   #endTurn(): void {
     const { limits } = this
     for (;;) {
@@ -374,7 +385,7 @@ export class Pipeline implements ConnectionOwner {
 
   // -------------------------------------------------------------------------------- connections
 
-  /** A client has connected, and nothing forbids it. */
+  /** Accepts a client that has connected and passed all limits. */
   accept(transport: Transport, remote: Remote, listener: Listener): Connection {
     const connection = new Connection(this, transport, remote, listener)
     this.connections.add(connection)

@@ -16,27 +16,39 @@ import type { EnsembleState } from './write-checks.ts'
 export interface Proposals {
   /** Takes a transaction, in the order of zxids; returns the size of its log entry in bytes. */
   propose(request: WriteRequest, config?: Membership): number
-  /** The turn is over: start writing. */
+  /** Starts writing, at the end of a turn. */
   flush(): void
 }
 
 /** Connects a learner to its leader, and a leader to its learners. */
 export interface EnsemblePort {
-  /** After a transaction of the leader, the tree here differs from the leader's. */
+  /**
+   * Reports that this member's tree differs from the leader's after one of the leader's
+   * transactions.
+   */
   onWrongTree(): void
-  /** REQUEST or REVALIDATE for the leader; dropped when there is none. */
+  /** Sends a REQUEST or REVALIDATE to the leader. The packet is dropped if there is no leader. */
   forward(packet: QuorumPacket): void
   /** What a reconfig needs to know. */
   state(): EnsembleState
-  /** Leader: whether no learner can still serve the client of this silent session. */
+  /**
+   * On the leader, whether a silent session may expire, because no learner can still be serving its
+   * client.
+   */
   mayExpire(session: Session, nowMs: number): boolean
   /** Whether no quorum has confirmed the leader lately, so that it may have a successor. */
   readonly isLeaseOverdue?: boolean
-  /** The member has waited in vain for a lease. Until then, new clients wait with the others. */
+  /**
+   * True once the member has given up waiting for a lease. Before that, new clients wait like the
+   * connected ones.
+   */
   readonly isWithoutLease?: boolean
-  /** Leader: an answer to a learner. */
+  /** On the leader, sends an answer to a learner. */
   answer(link: number, packet: QuorumPacket): void
-  /** Leader: a sync of its own client (no link) or of a learner's client. */
+  /**
+   * On the leader, asks a quorum to confirm a sync. `link` is undefined for the leader's own
+   * clients.
+   */
   sync(token: number, link: number | undefined): void
 }
 
@@ -56,8 +68,8 @@ export interface PipelinePorts {
   readonly audit?: Audit
   readonly memory: SystemMemory
   /**
-   * The answer to a four-letter word; undefined: no such word. `argument` is the number after the
-   * word, undefined until it arrives.
+   * Returns the answer to a four-letter word, or undefined if there is no such word. `argument` is
+   * the number after the word, undefined until it arrives.
    */
   readonly fourLetterWord: (word: string, argument: bigint | undefined) => WordAnswer | undefined
   /** Shares out the time for answers to monitoring and administrators. */

@@ -32,7 +32,7 @@ const createSession: Preparation<number, CreateSessionTxn> = {
   prepare: (_checks, _requester, timeoutMs) => ({ type: OpCode.createSession, timeoutMs }),
 }
 
-/** A transaction refers to the bytes of its request until it is applied. */
+/** The storage for request bytes, which a transaction refers to until it is applied. */
 const records = new RecordWriter()
 
 export function prepareWrite(
@@ -108,7 +108,7 @@ export function prepareForwarded(
   propose(pipeline, undefined, requester, xid, type, preparation, record)
 }
 
-/** The member itself closes a session that expired or has no client. */
+/** Proposes closing a session that has expired or has no client. */
 export function proposeCloseSession(pipeline: Pipeline, sessionId: SessionId): void {
   proposeClose(pipeline, undefined, internal(sessionId), 0)
 }
@@ -145,7 +145,7 @@ export function proposeReap(pipeline: Pipeline, path: string): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.deleteContainer, deleteContainer, path)
 }
 
-/** The member itself replaces an ACL that allows everything. */
+/** Proposes the member's own change of an ACL that allows everything. */
 export function proposeAcl(pipeline: Pipeline, path: string, acl: readonly RawAcl[]): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.setAcl, setAcl, { path, acl, version: -1 })
 }
@@ -169,7 +169,7 @@ function internal(sessionId: SessionId): Requester {
   return { sessionId, ids: [], isInternal: true, owner: LOCAL_OWNER }
 }
 
-/** A new session of a learner's client; the learner has chosen its id. */
+/** Proposes a new session for a learner's client, with the id that the learner has chosen. */
 export function proposeForwardedSession(
   pipeline: Pipeline,
   requester: Requester,
@@ -181,7 +181,10 @@ export function proposeForwardedSession(
   propose(pipeline, undefined, requester, 0, OpCode.createSession, createSession, timeoutMs)
 }
 
-/** A new session: tracked from now on, and answered when its transaction is applied. */
+/**
+ * Proposes a new session. It is tracked from now on, and the client is answered when its
+ * transaction is applied.
+ */
 export function proposeSession(
   pipeline: Pipeline,
   connection: Connection,
@@ -220,7 +223,7 @@ function propose<Request>(
   else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
   else {
     changes.undo()
-    // The code of a full disk, which every client knows.
+    // Use the same error as for a full disk, which every client knows.
     body = refusedGrowth(body, ErrorCode.notReadOnly)
   }
   const digest =
@@ -243,8 +246,9 @@ function propose<Request>(
 }
 
 /**
- * A refused write changes nothing and carries no digest, as in Apache. A closeSession without a
- * list carries none either if Apache expects the list: it would read the digest as the list.
+ * Whether a transaction may carry a digest. A refused write changes nothing and carries no digest,
+ * as in Apache. A closeSession without a list carries none either if Apache expects the list: it
+ * would read the digest as the list.
  */
 function mayHaveDigest(body: TxnBody, isListExpected: boolean): boolean {
   if (body.type === OpCode.closeSession) return body.paths !== null || !isListExpected

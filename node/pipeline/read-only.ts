@@ -29,17 +29,18 @@ export function refuseSync(pipeline: Pipeline, connection: Connection, request: 
 }
 
 /**
- * Only local sessions need no quorum (`beginSession`). Apache answers with a reply header instead
- * of a ConnectResponse, which no client can read.
+ * Refuses a new global session, because only local sessions work without a quorum (`beginSession`).
+ * Apache answers with a reply header instead of a ConnectResponse, which no client can read.
  */
 export function refuseNewSession(_pipeline: Pipeline, connection: Connection): void {
   connection.close('a new session needs a quorum')
 }
 
 /**
- * A local session ends with the role of its member. As in Apache, its client is told so: otherwise
- * it would keep asking for that session, and never open a read-only one. A client that has used a
- * global session unknown to this member has seen a later zxid, and was refused for that already.
+ * Refuses to resume a session. A local session ends with the role of its member. As in Apache, its
+ * client is told so: otherwise it would keep asking for that session, and never open a read-only
+ * one. A client that has used a global session unknown to this member has seen a later zxid, and
+ * was refused for that already.
  */
 export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
   if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {

@@ -6,7 +6,10 @@ import { ttlOf } from '../tree/owner.ts'
 import type { Pipeline } from './pipeline.ts'
 import { proposeReap } from './prepare.ts'
 
-/** Deletions are spread evenly; one wake-up makes those of this many milliseconds. */
+/**
+ * Deletions are spread evenly over time. Each wake-up makes those that are due in this many
+ * milliseconds.
+ */
 const WAKE_UP_MS = 100
 /** The total length of the paths whose deletions are in flight. */
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
@@ -17,7 +20,7 @@ export class Reaper {
   readonly #timers: Timers
   readonly #options: Config['limits']['containers']
   readonly #check: Alarm
-  /** Ids, because the paths may be as large as the tree. */
+  /** The znodes to delete, as ids, because their paths may be as large as the tree. */
   #due: number[] = []
   readonly #inFlight = { characters: 0, untilZxid: 0n }
   #next: Alarm | undefined = undefined
@@ -61,7 +64,8 @@ export class Reaper {
     for (let i = 0; i < count && inFlight.characters < IN_FLIGHT_CHARACTERS_MAX; i++) {
       const node = this.#due.pop()
       if (node === undefined) return
-      // Minutes may pass after the scan. The znode may have changed, or its id may be another's.
+      // Minutes may pass after the scan. The znode may have changed, or its id may have been
+      // reused.
       if (!tree.columns.has(node) || !isReapable(tree, node, rules)) continue
       const path = tree.path(node)
       proposeReap(this.#pipeline, path)
@@ -73,7 +77,10 @@ export class Reaper {
 
 interface ReapRules {
   readonly nowMs: number
-  /** Containers that never had a child are deleted after this long without a change; 0: never. */
+  /**
+   * Containers that never had a child are deleted after this long without a change. With 0, they
+   * are never deleted.
+   */
   readonly neverUsedMs: number
 }
 

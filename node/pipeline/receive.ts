@@ -20,7 +20,9 @@ import type { Pipeline } from './pipeline.ts'
 import { answerInTurn, frameOf, queue, REQUEST_HEADER_BYTES, sendHeader } from './replies.ts'
 import { serveRead } from './serve-read.ts'
 
-/** A whole frame from a client. False: take no further frame for now. */
+/**
+ * Handles a whole frame from a client. Returns false if no further frame should be taken for now.
+ */
 export function onFrame(
   pipeline: Pipeline,
   connection: Connection,
@@ -41,12 +43,15 @@ export function onFrame(
   const type = reader.int()
   const { stats } = connection
   stats.lastOperation = type
-  // Pings and the like do not hide the last real request.
+  // Pings and other special requests don't overwrite the last real request in the statistics.
   if (xid >= 0) stats.lastCxid = xid
   return admit(pipeline, connection, xid, type)
 }
 
-/** Decides whether the request is executed, waits or is refused. False: take no further frame. */
+/**
+ * Decides whether the request is executed, waits or is refused. Returns false if no further frame
+ * should be taken.
+ */
 function admit(pipeline: Pipeline, connection: Connection, xid: number, type: number): boolean {
   const operation = operationOf(type)
   if (operation === undefined || operation.route === 'unknown') {
@@ -119,7 +124,10 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
   return !isCheckDue || !connection.yieldIfBusy()
 }
 
-/** A read that is repeated for a new role cannot wait, because a write may follow it. */
+/**
+ * Whether a read must wait until there is room for its reply. One that is repeated for a new role
+ * can't wait, because a write may follow it.
+ */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
 }
@@ -258,7 +266,7 @@ function refusalOf(
   return checkEagerly(pipeline, connection, operation, type)
 }
 
-/** Writes of a local session, which only this member knows. */
+/** Routes a write of a local session, which only this member knows. */
 function dispatchLocalWrite(
   pipeline: Pipeline,
   connection: Connection,
@@ -283,7 +291,7 @@ function dispatchLocalWrite(
   }
 }
 
-/** The request waits for a write of its session, or for room. Its frame is copied. */
+/** Makes the request wait for a write of its session, or for room. Its frame is copied. */
 function defer(pipeline: Pipeline, connection: Connection): void {
   const bytes = frameOf(pipeline.reader)
   queue(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })

@@ -32,7 +32,7 @@ export function endReply(out: Writer, mark: number, err: number): void {
   out.endFrame(mark)
 }
 
-/** A reply that is only a header. */
+/** Sends a reply that is only a header. */
 export function sendHeader(
   pipeline: Pipeline,
   connection: Connection,
@@ -60,13 +60,13 @@ export function answerInTurn(
   queue(pipeline, connection, { waits: 'answer', xid, err, receivedAtMs: pipeline.time.nowMs })
 }
 
-/** The connection waits for this request; later ones are answered after it. */
+/** Makes the connection wait for this request. Later requests are answered after it. */
 export function queue({ limits }: Pipeline, connection: Connection, request: Waiting): void {
   connection.waiting.push(request)
   limits.taken(request)
 }
 
-/** As `countLatency` for a write, which is also logged if it was slow. */
+/** Like `countLatency`, for a write, which is also logged if it was slow. */
 export function observeLatency(
   pipeline: Pipeline,
   connection: Connection,
@@ -80,7 +80,10 @@ export function observeLatency(
   pipeline.slowRequests.written(connection, lastWrite, latencyMs, pipeline.role)
 }
 
-/** The request has its reply, `latencyMs` after it arrived; the client has seen `zxid`. */
+/**
+ * Records that a request was answered `latencyMs` after it arrived, and that the client has seen
+ * `zxid`.
+ */
 export function countLatency(
   pipeline: Pipeline,
   { stats }: Connection,

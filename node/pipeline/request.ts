@@ -13,15 +13,19 @@ const SESSION_BYTES = 8
  */
 export class WriteRequest {
   readonly waits = 'commit'
-  /** Undefined for requests of expiry, the reaper or a learner. */
+  /**
+   * The client's connection. It is undefined for requests from session expiry, the reaper or a
+   * learner.
+   */
   readonly connection: Connection | undefined
   readonly type: number
   txn: Txn
   readonly zxid: Zxid
-  /** Monotonic clock. */
+  /** When the request arrived, by the monotonic clock. */
   readonly receivedAtMs: number
   /**
-   * The role that proposed it has ended. No client waits for it here, though it may be committed.
+   * True if the role that proposed it has ended. No client waits for it here, though it may be
+   * committed.
    */
   isAbandoned = false
   /** The log entry; empty on a standalone member. */
@@ -42,7 +46,7 @@ export class WriteRequest {
     this.receivedAtMs = receivedAtMs
   }
 
-  /** Only `bytes` hold the transaction afterwards. */
+  /** Frees the parsed transaction, so that only `bytes` hold it. */
   dropParsed(): void {
     this.txn = { ...this.txn, body: { type: OpCode.multi, txns: [] } }
   }
@@ -110,7 +114,7 @@ interface DeferredAnswer {
 interface Weight {
   readonly connection: Connection
   readonly weight: number
-  /** Only writes are. */
+  /** Whether the request is in a lane, which only writes can be. */
   isInLane: boolean
 }
 

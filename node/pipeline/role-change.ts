@@ -26,7 +26,7 @@ import { oldestForwarded } from './sent-to-leader.ts'
 /** An established role, and what it means for earlier requests. */
 export interface EstablishedEpoch {
   readonly epoch: number
-  /** Everything from earlier epochs that will ever be committed has been delivered here. */
+  /** True if everything from earlier epochs that will ever be committed has been delivered here. */
   readonly isHistoryWhole: boolean
 }
 
@@ -41,8 +41,8 @@ export function suspend(pipeline: Pipeline): void {
 }
 
 /**
- * The role has ended, perhaps before it served. Clients wait for the next one, if they can. What it
- * delivers before it serves may be what they wait for.
+ * Handles the end of a role, which may not have served yet. Clients wait for the next role if they
+ * can, and may get their replies from what it delivers before it serves.
  */
 export function loseRole(pipeline: Pipeline, reason: string): void {
   suspend(pipeline)
@@ -67,7 +67,7 @@ export function abandon(pipeline: Pipeline, reason: string): void {
   forgetRequests(pipeline)
 }
 
-/** Between two roles the tree is replaced: clients keep neither watches nor requests. */
+/** Replaces the tree between two roles. Clients keep neither their watches nor their requests. */
 export function useDatabase(pipeline: Pipeline, database: Database): void {
   pipeline.database = database
   abandon(pipeline, 'what it watches was replaced')
@@ -84,8 +84,9 @@ function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipelin
 }
 
 /**
- * A role is established, with the database as it is now. Suspended clients stay connected if their
- * session is known, their watches are on this tree, and the outcome of their requests is known.
+ * Takes on an established role, with the current database. Suspended clients stay connected if
+ * their session is known, their watches are on this tree, and the outcome of their requests is
+ * known.
  */
 export function assume(pipeline: Pipeline, role: RoleName, established?: EstablishedEpoch): void {
   const { connections, lastRole, ports } = pipeline
@@ -113,7 +114,7 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
   if (established !== undefined) lastRole.askedIn = established.epoch
 }
 
-/** Clients are served from now on. */
+/** Starts serving clients. */
 export function startServing(pipeline: Pipeline): void {
   pipeline.isServing = true
   pipeline.turn(() => {
@@ -149,8 +150,9 @@ function closeReason(
 }
 
 /**
- * A local session ends with its role. A proposal of this member cannot be sent again: its frame
- * is not kept. A client that moves here may come from a leader that hangs, and would go back to it.
+ * Whether a connection can wait for the next role. It can't with a local session, which ends with
+ * the role, or with a proposal of this member, whose frame isn't kept for resending. A client that
+ * is moving here should wait, because it may come from a hanging leader and would go back to it.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
@@ -174,9 +176,9 @@ function keep(pipeline: Pipeline, session: Session, nowMs: number): void {
 }
 
 /**
- * The leader is the same, and knows the session by the old link. It would refuse the next write
- * because the session seems to have moved. A client that was silent for long may really have
- * moved, so its session is not claimed.
+ * Claims a session on a new link to the same leader, which knows it by the old link. The leader
+ * would refuse the next write because the session seems to have moved. A client that was silent for
+ * long may really have moved, so its session is not claimed.
  */
 function claim(
   pipeline: Pipeline,

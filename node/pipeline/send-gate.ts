@@ -31,13 +31,13 @@ export class SendGate {
   readonly #waiting = new Set<Connection>()
   /** Connections whose last ping came within the send window, as those of the Java client do. */
   readonly #punctual = new WeakSet<Connection>()
-  /** When the ping was due that this member has last assumed. */
+  /** For each connection, the due time of the last ping that this member has assumed. */
   readonly #assumedPingMs = new WeakMap<Connection, number>()
   /** The end of the member's lease. A standalone member needs none. */
   #endMs = Number.POSITIVE_INFINITY
   /** Sessions that need no lease are served until then. */
   #serviceEndMs = Number.POSITIVE_INFINITY
-  /** This member is a learner, and its leader confirms sessions. */
+  /** True if this member is a learner, and its leader confirms sessions. */
   #asksLeader = false
 
   constructor(owner: GateOwner) {
@@ -75,7 +75,7 @@ export class SendGate {
     return database.tree.ephemerals.countOf(id) > 0
   }
 
-  /** A ping has arrived. Call this before it restarts the timeout. */
+  /** Notes that a ping has arrived. Call this before the ping restarts the timeout. */
   pinged(connection: Connection, session: Session): void {
     const isInWindow = this.#isInWindow(connection.touchedAtMs, session)
     if (isInWindow && !this.#isPingAssumed(connection)) this.#punctual.add(connection)
@@ -88,19 +88,25 @@ export class SendGate {
     return Math.floor(this.#owner.time.nowMs - connection.touchedAtMs)
   }
 
-  /** The timeout of the connection's session has restarted on this member. */
+  /** Notes that the timeout of the connection's session has restarted on this member. */
   touched(connection: Connection, { timeoutMs }: Session): void {
     const { nowMs } = this.#owner.time
     if (nowMs - connection.touchedAtMs >= provenSilenceMs(timeoutMs)) this.doubt(connection)
     connection.touchedAtMs = nowMs
   }
 
-  /** The leader may expire the session without waiting for this member's next report. */
+  /**
+   * Puts a session in doubt, because the leader may expire it without waiting for this member's
+   * next report.
+   */
   doubt(connection: Connection): void {
     connection.doubt = { isAsked: false }
   }
 
-  /** The leader has restarted the timeout. `doubt` was the connection's when the member asked. */
+  /**
+   * Ends a doubt, because the leader has restarted the timeout. `doubt` is the value that the
+   * connection had when the member asked.
+   */
   confirmed(connection: Connection, doubt: Connection['doubt']): void {
     if (connection.doubt !== doubt) return
     connection.doubt = undefined
@@ -117,7 +123,7 @@ export class SendGate {
   }
 
   /**
-   * Output is withheld: does what can open the gate, and returns whether it is open. A late reply
+   * Tries to open the gate for withheld output, and returns whether it is open. A late reply
    * restarts the timeout, because some clients do not ping while they wait. A notification must
    * not, or it would keep the session of a dead client alive.
    */

@@ -12,7 +12,7 @@ export interface Revalidation {
   readonly connection: Connection
   readonly id: SessionId
   readonly timeoutMs: number
-  /** That of the connection when the question was sent. */
+  /** The connection's doubt at the time that the question was sent. */
   readonly doubt: Connection['doubt']
 }
 
@@ -23,12 +23,15 @@ export class SentToLeader {
    * transaction comes: thousands may end together, and each would have to be searched for.
    */
   readonly #creating = new Map<SessionId, Connection>()
-  /** By session, oldest first. */
+  /** The unanswered revalidations by session, oldest first. */
   readonly #revalidations = new Map<SessionId, Revalidation[]>()
   /** Syncs in the order in which they were sent, including those of closed connections. */
   readonly #syncs: Ring<OpenSyncOf> = new Ring()
   #touched: Session[] = []
-  /** Transactions up to this zxid precede the connection: it did not request them. */
+  /**
+   * For each connection, the last zxid that precedes it. The connection didn't request any
+   * transaction up to that one.
+   */
   readonly #since = new Map<Connection, Zxid>()
   /** How many writes of its local session were already in flight when a connection attached. */
   readonly #toSkip = new Map<Connection, number>()
@@ -43,7 +46,10 @@ export class SentToLeader {
     this.#beforeReport = beforeReport
   }
 
-  /** The leader is gone. Writes that were sent to it keep waiting: their outcome is known later. */
+  /**
+   * Handles the loss of the leader. Writes that were sent to it keep waiting, because their outcome
+   * becomes known later.
+   */
   end(): void {
     this.#creating.clear()
     this.#revalidations.clear()
@@ -52,7 +58,7 @@ export class SentToLeader {
     this.#relayed.clear()
   }
 
-  /** There is a new leader, which has received no requests yet. */
+  /** Starts over with a new leader, which has received no requests yet. */
   begin(): void {
     this.#toSkip.clear()
   }
@@ -62,13 +68,13 @@ export class SentToLeader {
     this.#toSkip.delete(connection)
   }
 
-  /** The next ping reply tells the leader that the session is alive. */
+  /** Notes that a session is alive, which the next ping reply tells the leader. */
   touch(session: Session): void {
     session.isTouched = true
     this.#touched.push(session)
   }
 
-  /** An observer has heard from the session; this member tells the leader. */
+  /** Notes that an observer has heard from a session, so that this member can tell the leader. */
   relayTouch(session: SessionId, timeoutMs: number): void {
     this.#relayed.set(session, timeoutMs)
   }
@@ -85,7 +91,10 @@ export class SentToLeader {
     return encodeTouches(heardOf)
   }
 
-  /** Skips the next `count` commits of the connection's session: it did not request them. */
+  /**
+   * Skips the next `count` commits of the connection's session, which this connection didn't
+   * request.
+   */
   passOver(connection: Connection, count: number): void {
     if (count > 0) this.#toSkip.set(connection, count)
   }
@@ -166,15 +175,18 @@ export class SentToLeader {
   }
 
   /**
-   * The leader has confirmed the session. The connection did not request transactions up to
-   * `zxid`.
+   * Records that the leader has confirmed the session. The connection did not request transactions
+   * up to `zxid`.
    */
   revalidated(connection: Connection, zxid: Zxid): void {
     this.#since.set(connection, zxid)
   }
 }
 
-/** An unconfirmed sync, and reads behind it, may precede the write. */
+/**
+ * Returns the connection's oldest forwarded write. An unconfirmed sync, and reads after it, may
+ * precede that write.
+ */
 export function oldestForwarded({ waiting }: Connection): ForwardedWrite | undefined {
   for (let i = 0; i < waiting.length; i++) {
     const request = waiting.at(i)

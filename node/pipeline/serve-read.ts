@@ -18,8 +18,8 @@ import {
 } from './replies.ts'
 
 /**
- * Answers a read from the tree as it is applied now; `pipeline.reader` is past the header.
- * `waited`: where it has been since `receivedAtMs`.
+ * Answers a read from the tree as it is applied now; `pipeline.reader` is past the header. `waited`
+ * says where the read has been since `receivedAtMs`.
  */
 export function serveRead(
   pipeline: Pipeline,
@@ -58,7 +58,8 @@ export function serveRead(
     if (streamedBytes > 0) output.flush()
     else output.flushIfLarge()
   }
-  // The turn's clock stands still, but a read waits for those that arrived with it.
+  // Read the real clock. The turn's time stands still, but a read also waits for those that arrived
+  // with it.
   const endedMs = clock.monotonicMs()
   const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)
@@ -69,7 +70,7 @@ export function serveRead(
   slowRequests.read(connection, type, [reader.bytes, pathAt, reader.end], waited, latencyMs, tookMs)
 }
 
-/** Reads that Apache counts per namespace. Their record begins with the path. */
+/** Whether Apache counts this read per namespace. The records of such reads begin with the path. */
 function isOfNamespace(type: number): boolean {
   return (
     type === OpCode.getData ||

@@ -10,7 +10,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { Closer, Pipeline } from './pipeline.ts'
 import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 
-/** The limit of deletions in flight. A session within it ends in one transaction. */
+/** The limit of deletions in flight. A session with fewer znodes ends in one transaction. */
 export const CLOSED_AT_ONCE_MAX = 5000
 /** A deletion holds several copies of its path, so a longer path counts as several deletions. */
 const USUAL_PATH_BYTES = 256
@@ -49,7 +49,7 @@ export class SessionCloser implements Closer {
   }
 
   close(id: SessionId, close: () => void): void {
-    // The connection of a second request ends with the session.
+    // Ignore a second request to close the session, whose connection ends with it anyway.
     if (this.#queued.has(id) || this.#closeAtOnce(id, close)) return
     this.#queued.add(id)
     const session = this.#pipeline.sessions.global.get(id)
@@ -58,7 +58,10 @@ export class SessionCloser implements Closer {
     this.#alarm ??= this.#timers.after(POLL_MS, this.#step)
   }
 
-  /** The next leader continues with sessions whose end is recorded. The others expire there. */
+  /**
+   * Stops when the role ends. The next leader finishes the sessions whose end is recorded, and lets
+   * the others expire.
+   */
   stop(): void {
     this.#alarm?.cancel()
   }
@@ -87,10 +90,11 @@ export class SessionCloser implements Closer {
   }
 
   #deleteSome(closing: Closing): Closing {
-    // Otherwise the client could continue under the next leader, without some of its znodes.
+    // Record the ending first. Otherwise the client could continue under the next leader, without
+    // some of its znodes.
     if (!closing.isRecorded) proposeEnding(this.#pipeline, closing.id)
     closing.isRecorded = true
-    // Half, so that small sessions can end meanwhile.
+    // Use only half of the limit, so that small sessions can end meanwhile.
     const count = CLOSED_AT_ONCE_MAX / 2
     proposeEphemeralDeletion(this.#pipeline, closing.id, count)
     this.#proposed(count)

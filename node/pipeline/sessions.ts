@@ -5,7 +5,7 @@ import { firstSessionId } from '../sessions/ids.ts'
 import { SessionTracker } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
 
-/** Apache's standalone member draws its session ids as member 1. */
+/** Apache's standalone server creates its session ids as if it were member 1. */
 const STANDALONE_ID = 1
 
 /** The sessions that this member tracks, and their connections. */
@@ -27,7 +27,7 @@ export class Sessions {
     this.local = this.#newTracker()
   }
 
-  /** A role begins, which does not know any session yet. */
+  /** Forgets all sessions at the start of a role. */
   startOver(): void {
     this.global = this.#newTracker()
     this.local = this.#newTracker()

@@ -1,4 +1,4 @@
-/** Disconnects some clients of a member that goes on serving, so that they choose another one. */
+/** Disconnects some clients of a member that keeps serving, so that they choose another one. */
 import type { Random } from '../../lib/base/ports.ts'
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import { type Connection, Phase } from './connection.ts'
@@ -11,7 +11,7 @@ import type { Pipeline } from './pipeline.ts'
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500
-/** A connection that always awaits a reply for this long stays open. */
+/** A connection that is never without a pending request for this long is left open. */
 export const SHED_MAX_MS: number = 2 * DRAIN_PAUSE_WAIT_MS
 
 export class Shedding {
@@ -19,7 +19,7 @@ export class Shedding {
   readonly #chosen: Set<Connection>
   readonly #endMs: number
 
-  /** Undefined while the member sheds or drains already. */
+  /** Begins to shed. Returns undefined if the member is already shedding or draining. */
   static begin(pipeline: Pipeline, request: ShedRequest, nowMs: number): Shedding | undefined {
     return pipeline.onFlushed === undefined ? new Shedding(pipeline, request, nowMs) : undefined
   }
@@ -51,7 +51,7 @@ export class Shedding {
     return this.#closer.closedCount
   }
 
-  /** True when the shedding is over. Call it right after the sockets were read. */
+  /** Returns true when the shedding is over. Call it right after the sockets were read. */
   poll(nowMs: number): boolean {
     this.#closer.closeIdle(nowMs, SHED_IDLE_MS, SHED_AFTER_REPLY_MS)
     for (const connection of this.#chosen) if (!connection.isOpen) this.#chosen.delete(connection)
@@ -61,7 +61,10 @@ export class Shedding {
   }
 }
 
-/** Such a client may hold a lock or a leadership, which many libraries give up on a disconnect. */
+/**
+ * Whether a session owns ephemeral znodes. Such a client may hold a lock or a leadership, which
+ * many libraries give up on a disconnect.
+ */
 export function ownsEphemerals({ database }: Pipeline, { sessionId }: Connection): boolean {
   return database.tree.ephemerals.countOf(sessionId) > 0
 }

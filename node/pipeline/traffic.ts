@@ -20,9 +20,12 @@ interface Namespace {
   written: Summary | undefined
 }
 
-/** Namespaces that are cached; when there are more, the cache starts again. */
+/** The most namespaces that are cached. Beyond that, the cache is cleared. */
 const REMEMBERED_MAX = 1000
-/** A client that exceeds a quota does so with every write, so one log line covers many. */
+/**
+ * The minimum time between log lines about a quota, because a client that exceeds one does so with
+ * every write.
+ */
 const QUOTA_LOG_MS = 1000
 const SLASH = 0x2f
 
@@ -61,7 +64,7 @@ export class Traffic {
     this.#stats.packetsSent += count
   }
 
-  /** A read of a path: no string is made for it. */
+  /** Counts a read of a path, without creating a string for it. */
   read(view: DataView, start: number, length: number, sizeBytes: number): void {
     const namespace = this.#namespaceOf(view, start, length)
     if (namespace === undefined) return
@@ -118,7 +121,7 @@ export class Traffic {
     this.#metrics.write_per_namespace.of(namespace).observe(path.length)
   }
 
-  /** Undefined for the root. */
+  /** Returns the namespace of a path, or undefined for the root. */
   #namespaceOf(view: DataView, start: number, length: number): Namespace | undefined {
     const nameAt = start + 1
     const end = start + length

@@ -4,11 +4,11 @@ import { giveBack } from '../tree/give-back.ts'
 
 /** The time of a turn: everything in a turn happens at one time, and the clock is read once. */
 export class TurnTime {
-  /** Monotonic. */
+  /** The monotonic time. */
   nowMs: number
   isInTurn = false
   readonly #clock: Clock
-  /** -1 between turns, and until the first use in a turn. */
+  /** The wall-clock time, or -1 between turns and until its first use in a turn. */
   #wallMs = -1
 
   constructor(clock: Clock) {
@@ -26,7 +26,7 @@ export class TurnTime {
     this.#wallMs = -1
   }
 
-  /** As clients see it. */
+  /** The wall-clock time, as clients see it. */
   wallMs(): number {
     if (!this.isInTurn) return this.#clock.wallMs()
     if (this.#wallMs < 0) this.#wallMs = this.#clock.wallMs()
@@ -39,7 +39,10 @@ export class TurnTime {
  * the others wait for a turn of their own.
  */
 export const SENT_AT_ONCE = 16
-/** Enough for an ordinary reply or notification. A writer that grew keeps its size. */
+/**
+ * The initial size of a writer, which is enough for an ordinary reply or notification. A writer
+ * that has grown keeps its size.
+ */
 const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
 const REUSED_MAX_BYTES = 256 * 1024
@@ -49,7 +52,10 @@ const REUSED_MAX_BYTES = 256 * 1024
  */
 const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
 
-/** The new memory behind this output. A large buffer counts whole, because it is not reused. */
+/**
+ * The memory that this output has newly allocated. A large buffer counts in full, because it isn't
+ * reused.
+ */
 export function takenBytes({ bytes, length }: Writer): number {
   return bytes.length > REUSED_MAX_BYTES ? bytes.length : length
 }
@@ -67,7 +73,7 @@ export class Outputs<Connection> {
   readonly #pieces: (Writer | undefined)[] = []
   readonly #bufferBytes: number
 
-  /** `bufferBytes`: about this much output may wait for the end of a turn. */
+  /** `bufferBytes` is roughly how much output may wait for the end of a turn. */
   constructor(bufferBytes: number) {
     this.#bufferBytes = bufferBytes
   }
@@ -103,7 +109,10 @@ export class Outputs<Connection> {
     return writer
   }
 
-  /** A buffer for one piece of a streamed reply. New memory costs more than filling it does. */
+  /**
+   * Returns a buffer for one piece of a streamed reply. Buffers are reused, because allocating one
+   * costs more than filling it.
+   */
   takePiece(length: number): Writer {
     // The budget counts only the bytes in use, so a waiting piece must not hold much more.
     const sizeClass = Math.clz32(length)
@@ -114,17 +123,17 @@ export class Outputs<Connection> {
     return piece
   }
 
-  /** The socket has taken all bytes of the piece, so the next piece can use its buffer. */
+  /** Keeps a piece's buffer for reuse, once the socket has taken all its bytes. */
   keepPiece(piece: Writer): void {
     this.#pieces[Math.clz32(piece.bytes.length)] = piece
   }
 
-  /** A connection has passed its buffer on. */
+  /** Records that a connection has passed its buffer on. */
   flushed(): void {
     this.#borrowers--
   }
 
-  /** Call this only when the bytes are no longer used. */
+  /** Returns a writer for reuse. Call this only when its bytes are no longer needed. */
   giveBack(writer: Writer): void {
     const sizeBytes = writer.bytes.length
     if (sizeBytes > REUSED_MAX_BYTES) return giveBack(writer.bytes)

@@ -30,10 +30,10 @@ export interface EnsembleState {
 /** The client or member that asks for a write. */
 export interface Requester {
   readonly sessionId: SessionId
-  /** If it is known already: saves the lookup. */
+  /** The session, if the caller already knows it, which saves a lookup. */
   readonly session?: Session | undefined
   readonly ids: readonly Id[]
-  /** The member itself asks: no session is checked. */
+  /** True if the member itself makes the request, so that no session is checked. */
   readonly isInternal: boolean
   /** The link through which the request came (sessions/tracker.ts). */
   readonly owner: number
@@ -54,9 +54,12 @@ export class WriteChecks {
   readonly acls: AclFixer
   readonly tracker: SessionTracker
   readonly config: Config
-  /** For records whose bytes are not reused. */
+  /** A reader for records whose bytes aren't reused. */
   readonly reader: Reader
-  /** For an unknown session: a standalone member says so, an ensemble says that it has expired. */
+  /**
+   * The error for an unknown session. A standalone server says that it is unknown, and an ensemble
+   * that it has expired.
+   */
   readonly #unknownSession: ErrorCode
   readonly #traffic: Traffic
   readonly #limits: WriteLimits
@@ -102,7 +105,10 @@ export class WriteChecks {
     return session.owner === requester.owner ? ErrorCode.ok : ErrorCode.sessionMoved
   }
 
-  /** A session that is unknown here may be a local one of the learner that forwards the request. */
+  /**
+   * Returns the error for a session that isn't known here. It may be a local session of the learner
+   * that forwarded the request.
+   */
   #notFound({ sessionId, owner }: Requester): ErrorCode {
     const { quorum, sessions } = this.config
     const drawnBy = Number(BigInt.asUintN(8, sessionId >> 56n))
@@ -120,7 +126,7 @@ export class WriteChecks {
     return this.#limits.sessions.ephemeralRefusal(this, sessionId)
   }
 
-  /** The quota check. It uses committed usage; only hard limits refuse. */
+  /** Checks the quota against the committed usage. Only hard limits refuse a write. */
   checkQuota(path: string, countDifference: number, bytesDifference: number): ErrorCode {
     const { quotas } = this.tree
     const subject = quotas.subjectOf(path)

@@ -4,12 +4,14 @@ import { Writer } from '../../lib/wire/writer.ts'
 import type { AnyPath } from './encoded-path.ts'
 import { type Watcher, WatchTable } from './watch-table.ts'
 
-/** For the metrics: how many connections an event reached, and with how many bytes. */
+/**
+ * Reports to the metrics how many connections an event has reached, and how many bytes were sent.
+ */
 type WatchFired = (type: EventType, notified: number, sizeBytes: number) => void
 
 /**
- * Both tables, and the events of client.md "Events of each operation". Paths are as clients see
- * them: the root is '/'.
+ * The data watches and child watches, which fire the events of client.md "Events of each
+ * operation". Paths are as clients see them: the root is '/'.
  */
 export class Watches {
   readonly data: WatchTable
@@ -47,7 +49,10 @@ export class Watches {
     this.#onFired = callback
   }
 
-  /** The connection has ended. In steps, because a client may have any number of watches. */
+  /**
+   * Removes the watches of a connection that has ended. It works in steps, because a client may
+   * have any number of watches.
+   */
   *removeWatcher(watcher: Watcher): Generator<string> {
     const removals = [this.data.removeWatcher(watcher), this.child.removeWatcher(watcher)]
     for (const removal of removals) yield* removal
@@ -114,12 +119,12 @@ export class Watches {
       notified++
     }
     this.#reached = []
-    // As Apache counts: without the length in front of each frame.
+    // Like Apache, don't count the length field of each frame.
     this.#onFired?.(type, notified, notified * (frame.length - 4))
   }
 }
 
-/** One notification frame, its length in front (client.md "Headers and order"). */
+/** Writes one notification frame, including its length field (client.md "Headers and order"). */
 export function writeNotification(
   writer: Writer,
   type: EventType,

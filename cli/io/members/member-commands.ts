@@ -9,7 +9,10 @@ import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
 import { findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
 
-/** A zoo.cfg comes first, then the servers that the user named, then the member that runs here. */
+/**
+ * Runs `zk health`. It checks the member of a given zoo.cfg, or else the servers that the user
+ * named, or else the member on this machine.
+ */
 export async function health(
   { words: [zooCfg] }: CommandArgs,
   { settings }: ToolWorld,
@@ -67,7 +70,10 @@ export function adminsOf(
   return [...new Set(places)]
 }
 
-/** The AdminServer takes scheme and credentials with a blank between them. */
+/**
+ * Builds the Authorization header. The AdminServer expects the scheme and the credentials,
+ * separated by a space.
+ */
 export function adminAuth({ options }: ToolWorld['settings']): string {
   const [first] = options.auth ?? []
   const given = first && `${first.scheme} ${String(first.auth)}`

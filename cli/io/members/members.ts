@@ -45,8 +45,8 @@ export interface MemberList {
 }
 
 /**
- * `zooCfg`: a file that lists the members. Without it, the configured servers are asked for the
- * list.
+ * Collects the status of all members. `zooCfg` is a file that lists them. Without it, the
+ * configured servers are asked for the list.
  */
 export async function ensembleStatus(
   settings: Settings,
@@ -80,7 +80,10 @@ export async function ensembleStatus(
   return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
 }
 
-/** The file says where the members are. A leader knows better which of them vote. */
+/**
+ * Collects the status of the members in a file. The leader is asked which of them vote, because the
+ * file may be outdated.
+ */
 async function statusByFile(
   ensemble: MemberList,
   settings: Settings,
@@ -112,7 +115,10 @@ async function statusByFile(
   })
 }
 
-/** The default of -server may belong to another ensemble than the file. */
+/**
+ * Locates the members of a file. The default of -server isn't tried, because it may belong to a
+ * different ensemble.
+ */
 export async function locateConfigured(
   members: readonly MemberAddress[],
   settings: Settings,
@@ -123,7 +129,10 @@ export async function locateConfigured(
   return await locate(members, { ...settings, server }, i => portFor(adminPorts, i))
 }
 
-/** With the data of an ensemble, a standalone server still lists the members of that ensemble. */
+/**
+ * Whether a server is standalone. If it was started on an ensemble's data, it still lists that
+ * ensemble's members.
+ */
 function isStandalone(srvr: string): boolean {
   return srvrMode(srvr) === 'standalone'
 }
@@ -153,8 +162,8 @@ export async function namedMembers({
 }
 
 /**
- * The members of a zoo.cfg, else those that the servers name, else, if none of them serves, the
- * servers themselves.
+ * Finds the members in a zoo.cfg, or else asks the servers for them. If none of the servers
+ * answers, they are taken as the members.
  */
 export async function findEnsemble(
   { server, options }: Settings,
@@ -195,7 +204,10 @@ async function membershipAt(addresses: string, options: ConnectOptions): Promise
   }
 }
 
-/** In containers, a member often has 0.0.0.0 in its own server line. It has answered at `host`. */
+/**
+ * Replaces a wildcard address with `host`, where the member has answered. In containers, a member
+ * often has 0.0.0.0 in its own server line.
+ */
 export function withOwnHost(membership: Membership, host: string): Membership {
   const members = membership.members.map(member => ({
     ...member,
@@ -204,7 +216,9 @@ export function withOwnHost(membership: Membership, host: string): Membership {
   return { ...membership, members }
 }
 
-/** `port`: the client port for lines that have none. */
+/**
+ * Returns the members with their client addresses. `port` is used for server lines that have none.
+ */
 function membersOf(
   { members }: Pick<Membership, 'members'>,
   port: number | undefined,
@@ -247,7 +261,7 @@ function fromFile(path: string): MemberList {
   }
 }
 
-/** The answer to `srvr`; '' with the reason if the member cannot be asked. */
+/** Sends `srvr`. If the member can't be reached, the answer is '' and comes with the reason. */
 export async function askSrvr(
   place: HostPort,
   tls: TlsOptions | undefined,
@@ -261,7 +275,9 @@ export function adminPortOf(zooCfg: string | undefined): number {
   return zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
 }
 
-/** One port is for all members, several are for one member each. */
+/**
+ * Returns a member's port from a list that has either one port for all members, or one for each.
+ */
 export function portFor(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
 }

@@ -10,7 +10,7 @@ import { tlsOfVariables } from '../settings.ts'
 import type { Terminal } from '../terminal.ts'
 import { askSrvr } from './members.ts'
 
-/** Rejects with CommandError. Returns the exit code. */
+/** Runs the command, and returns its exit code. Rejects with CommandError. */
 export async function serverStatus(
   [command, zooCfg]: readonly string[],
   terminal: Terminal,
@@ -23,7 +23,10 @@ export async function serverStatus(
   return 0
 }
 
-/** Without a file, uses the configuration of the container's first process. */
+/**
+ * Asks the member for its mode. Without a file, it uses the configuration of the container's first
+ * process.
+ */
 async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<string> {
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
   const { configPath, plain, secure } = ownPorts(args, environmentOf(process.env))

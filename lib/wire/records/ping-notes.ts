@@ -1,8 +1,8 @@
 /**
- * Numbers that zkcluster members tell each other in the `authinfo` of a PING (quorum.md
- * "Extensions of zkcluster"). Apache's leader ignores that field, and its learners send it back as
- * it came. So the two directions use different names. The first lease of a link uses notes on
- * FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
+ * Numbers that zkcluster members tell each other in the `authinfo` of a PING (quorum.md "Extensions
+ * of zkcluster"). Apache's leader ignores that field, and its learners send it back unchanged. So
+ * the two directions use different names. The first lease of a link uses notes on FOLLOWERINFO or
+ * OBSERVERINFO, and on UPTODATE.
  */
 import type { Id } from './data.ts'
 import type { QuorumPacket } from './quorum.ts'
@@ -10,55 +10,70 @@ import type { QuorumPacket } from './quorum.ts'
 const SCHEME = 'zkcluster'
 
 export interface PingNotes {
-  /** Leader: the size of the tree from which it refuses growth, in bytes. */
+  /** From the leader: the tree size in bytes at which it refuses further growth. */
   readonly 'tree-limit'?: number
-  /** Leader, after a change: the id of a member, its `tree-room`, and so on. */
+  /** From the leader, after a change: pairs of a member's id and its `tree-room`. */
   readonly 'tree-rooms'?: readonly number[]
-  /** Leader: this ticket of the learner may write its snapshot now; 0: none may. */
+  /** From the leader: the learner's ticket that may write a snapshot now, or 0 if none may. */
   readonly 'snapshot-turn'?: number
-  /** Leader, while a voter catches up: the bytes that a connection may write in a second. */
+  /**
+   * From the leader, while a voter catches up: the bytes that each client connection may write per
+   * second.
+   */
   readonly 'write-rate'?: number
-  /** Learner: the size of the tree that it can hold, in bytes. */
+  /** From a learner: the size in bytes of the largest tree that it can hold. */
   readonly 'tree-room'?: number
-  /** Learner: it waits for its turn to write a snapshot, or writes one; 0: neither. */
+  /**
+   * From a learner: its ticket while it waits for its turn to write a snapshot or writes one, and
+   * otherwise 0.
+   */
   readonly 'snapshot-ticket'?: number
-  /** Leader: the learner's lease ends at this time of the learner's `clock`. */
+  /** From the leader: when the learner's lease ends, as a time on the learner's `clock`. */
   readonly 'lease-end'?: number
-  /** Learner: its monotonic clock, in milliseconds. */
+  /** From a learner: its monotonic clock, in milliseconds. */
   readonly clock?: number
-  /** Learner: for how many milliseconds members without a server line may hold leases of it. */
+  /**
+   * From a learner: for how many milliseconds members without a server line may still hold leases
+   * that it granted.
+   */
   readonly 'unlisted-lease'?: number
-  /** Observer master: the age of the oldest report of its observers, in milliseconds. */
+  /** From an observer master: the age of the oldest report of its observers, in milliseconds. */
   readonly 'observer-lag'?: number
-  /** Observer master: it has lost an observer, whose lease lasts for this many milliseconds. */
+  /**
+   * From an observer master that has lost an observer: for how many milliseconds that observer's
+   * lease lasts.
+   */
   readonly 'lost-lease'?: number
-  /** Observer master: the observers that have joined it since its last report, a note for each. */
+  /** From an observer master: the observers that have joined it since its last report. */
   readonly joined?: readonly number[]
-  /** Observer master: the observers that `lost-lease` is about. */
+  /** From an observer master: the observers that `lost-lease` refers to. */
   readonly lost?: readonly number[]
-  /** Observer master: all observers that hold a lease of it. */
+  /** From an observer master: all observers that hold a lease from it. */
   readonly observer?: readonly number[]
-  /** Leader: the length of its leases. A leader that states it also reads notices. */
+  /**
+   * From the leader: the length of its leases. A leader that sends this note also understands
+   * notices.
+   */
   readonly 'lease-length'?: number
-  /** Leader: the length of its longest lease, which a learner of version 0.2 may hold. */
+  /** From the leader: the length of its longest lease, which a learner of version 0.2 may hold. */
   readonly 'longest-lease'?: number
-  /** Leader: how long the leases of earlier leaders and of unlisted members may last. */
+  /** From the leader: how long the leases of earlier leaders and of unlisted members may last. */
   readonly 'other-leases'?: number
-  /** Learner: 1 if it sends notices. */
+  /** From a learner: 1 if it sends notices. */
   readonly notices?: number
-  /** Learner: this PING answers no ping. The value is a `Notice`. */
+  /** From a learner: marks a PING that isn't a reply to one. The value is a `Notice`. */
   readonly notice?: number
-  /** Learner: the last epoch whose leader sent it `other-leases`. */
+  /** From a learner: the last epoch whose leader sent it `other-leases`. */
   readonly 'known-epoch'?: number
-  /** Learner: how long any lease of that epoch or an earlier one may last. */
+  /** From a learner: how long any lease of that epoch or an earlier one may last. */
   readonly 'known-lease'?: number
-  /** Former leader: the last epoch that it has led. */
+  /** From a former leader: the last epoch that it has led. */
   readonly 'led-epoch'?: number
-  /** Former leader: the members that held a lease at the end of that epoch. */
+  /** From a former leader: the members that held a lease at the end of that epoch. */
   readonly holder?: readonly number[]
-  /** Former leader: how long their leases may last. */
+  /** From a former leader: how long the leases of those members may last. */
   readonly 'holder-lease'?: number
-  /** Former leader: how long the leases may last whose holders it cannot name. */
+  /** From a former leader: how long the leases of unknown holders may last. */
   readonly 'unnamed-lease'?: number
   /** Leader: its `leader.timeoutMs`. It pings at least four times within that time. */
   readonly 'leader-timeout'?: number
@@ -68,7 +83,7 @@ export interface PingNotes {
 
 export const Notice = { leaseReturned: 1, observerJoined: 2 } as const
 
-/** A list has one note for each of its numbers. */
+/** Whether each note is a single number or a list. A list is sent as one note per number. */
 const KINDS: Readonly<Record<string, 'number' | 'list'>> = {
   'tree-limit': 'number',
   'snapshot-turn': 'number',
@@ -110,12 +125,12 @@ export function encodePingNotes(notes: PingNotes): Id[] {
   return ids
 }
 
-/** The packet with these notes after those that it has. */
+/** Returns the packet with these notes appended. */
 export function withNotes(packet: QuorumPacket, notes: PingNotes): QuorumPacket {
   return { ...packet, authinfo: [...(packet.authinfo ?? []), ...encodePingNotes(notes)] }
 }
 
-/** Ignores what it does not know. */
+/** Reads the notes of a PING, and ignores unknown ones. */
 export function readPingNotes(authinfo: readonly Id[] | null): PingNotes {
   const notes: Record<string, number> = {}
   const lists: Record<string, number[]> = {}

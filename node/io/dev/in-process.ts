@@ -28,7 +28,10 @@ import { systemInfo } from '../process/system-info.ts'
 
 const HOST = '127.0.0.1'
 const CONFIG_PATH = '/zoo.cfg'
-/** Members reserve a part of their volume. On a larger volume that would slow down tests. */
+/**
+ * The disk space that members are told they have. They reserve a share of it, which would slow down
+ * tests on a large volume.
+ */
 const SPACE = { sizeBytes: 128 << 20, freeBytes: 128 << 20 }
 const VERSION = '3.9.6-zkcluster-testing, built on 2026-01-01 00:00 UTC'
 
@@ -46,7 +49,10 @@ interface Running {
   readonly listener: ClientListener
 }
 
-/** Nothing has to survive a power loss, and the start of an ensemble would wait for 40 syncs. */
+/**
+ * A disk that never syncs. Nothing has to survive a power loss, and starting an ensemble would
+ * otherwise wait for 40 syncs.
+ */
 class TemporaryDisk extends FileDisk {
   override async writeFile(file: string, bytes: Uint8Array): Promise<void> {
     writeFileSync(file, bytes)
@@ -107,7 +113,8 @@ export class InProcessMember {
       crc32: systemCrc32,
       log,
       audit: NO_AUDIT,
-      // The memory of the process and its collections belong to the program that runs the tests.
+      // Report a fixed amount of memory, because the process and its garbage collector belong to
+      // the test program.
       system: { ...systemInfo(VERSION, () => {}), memory: fixedMemory(maxMemoryBytes()) },
       network: (quorum, memory) => {
         return new MemberNetwork(config, quorum, PLAINTEXT, memory, log)
@@ -140,7 +147,10 @@ export class InProcessMember {
     }
   }
 
-  /** Only the leader or a standalone member decides about sessions. */
+  /**
+   * Expires a session. Call it on the leader or a standalone server, because only those decide
+   * about sessions.
+   */
   expireSession(id: bigint): void {
     const pipeline = this.#running?.server.pipeline
     pipeline?.turn(() => proposeCloseSession(pipeline, id as SessionId))

@@ -3,11 +3,12 @@
  * process lives, it owns a name in the kernel that stands for the directory. The kernel frees the
  * name however the process ends, which a file with a process id could not promise.
  *
- * This works on Linux only; other systems have no lock. Containers with separate network
- * namespaces do not see each other's names. For them the member also listens on a socket in the
- * directory. A killed process leaves the socket behind, but no connection to it succeeds.
+ * This works on Linux only; other systems have no lock. Containers with separate network namespaces
+ * do not see each other's names. For them the member also listens on a socket in the directory. A
+ * killed process leaves the socket behind, but no connection to it succeeds.
  *
- * Apache takes no such name. While it has clients it has a transaction log open.
+ * Apache takes no such lock, but it can be detected by the transaction log that it keeps open while
+ * it has clients.
  */
 import { constants, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
@@ -18,7 +19,7 @@ import { readAnswer } from '../../../lib/base/io/ask.ts'
 /** A directory that another process uses. */
 export interface TakenDirectory {
   readonly path: string
-  /** Its process id, as seen in its own container; undefined: it did not report one. */
+  /** The process id as seen in the owner's container, or undefined if it didn't report one. */
   readonly pid: number | undefined
 }
 
@@ -31,8 +32,8 @@ export class DirectoryLocks {
   readonly #names = new Set<string>()
 
   /**
-   * Skips directories that do not exist yet: call it again once they do. Returns a directory that
-   * another process uses, if there is one.
+   * Locks the directories. It skips those that don't exist yet, so call it again once they do.
+   * Returns a directory that another process uses, if there is one.
    */
   async take(paths: readonly string[]): Promise<TakenDirectory | undefined> {
     if (platform !== 'linux') return undefined
@@ -62,7 +63,10 @@ function lockNameOf(path: string): string | undefined {
   return found && `\0zkcluster-${found.dev}-${found.ino}`
 }
 
-/** Returns the owner, if there is one. On a file system without sockets, this locks nothing. */
+/**
+ * Takes the lock socket in a directory, or returns its current owner. On a file system without
+ * sockets, it locks nothing.
+ */
 async function takeSocket(path: string): Promise<Owner | undefined> {
   const remove = (): void => {
     try {
@@ -78,7 +82,7 @@ async function takeSocket(path: string): Promise<Owner | undefined> {
     remove()
     await take(path)
   }
-  // Some copy programs fail on sockets.
+  // Remove the socket at exit, because some copy programs fail on sockets.
   process.once('exit', remove)
   return undefined
 }
@@ -103,7 +107,7 @@ interface Owner {
   readonly pid: number | undefined
 }
 
-/** Undefined if the owner no longer exists. */
+/** Asks the owner of a lock for its process id. Returns undefined if the owner no longer exists. */
 async function ownerOf(name: string): Promise<Owner | undefined> {
   const { text, wasConnected } = await readAnswer(connect(name), ANSWER_MS)
   return wasConnected ? { pid: Number(text) || undefined } : undefined
@@ -141,7 +145,7 @@ function identityOf(file: string): string {
   return `${dev}-${ino}`
 }
 
-/** Empty if the directory does not exist or may not be read. */
+/** Lists a directory. The result is empty if it doesn't exist or can't be read. */
 function namesIn(dir: string): string[] {
   try {
     return readdirSync(dir)

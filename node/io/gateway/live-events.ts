@@ -31,7 +31,7 @@ export function* eventsBetween(before: Member, after: Member, atMs: number): Gen
 
 const TEXT_MAX_LENGTH = 120
 
-/** The page shows the whole text elsewhere. */
+/** Shortens a message for the timeline. The page shows the whole text elsewhere. */
 function beginningOf(text: string): string {
   const [line = ''] = text.slice(0, TEXT_MAX_LENGTH).split('\n')
   return line === text ? text : `${line}…`
@@ -55,7 +55,10 @@ export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Gene
   yield* changesBetween(before.members, after.members, atMs)
 }
 
-/** A member knows nothing of the time before its start, which may have caused the last election. */
+/**
+ * The event for this member's start. A member can't report what happened before, although its own
+ * restart may have caused the last election.
+ */
 export function startEvent(
   { peerId: member, leaderId, epoch }: QuorumView,
   atMs: number,

@@ -6,7 +6,7 @@ import type { Config } from '../../config/config.ts'
 import type { Connection, Listener } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 
-/** The memory of a TLS handshake. Together they get half of the clients' memory. */
+/** The memory of a TLS handshake. All handshakes together may use half of the clients' memory. */
 const HANDSHAKE_BYTES: number = 64 << 10
 
 type Limits = Pick<
@@ -47,7 +47,7 @@ export class ConnectionLimits {
     return false
   }
 
-  /** The reason to refuse a connection; undefined: it is admitted. */
+  /** Returns the reason to refuse a connection, or undefined if it is admitted. */
   refusal(listener: Listener, address: string): string | undefined {
     const { maxClientConnections, maxConnections } = this.#limits
     const total = this.#total.get(listener) ?? 0

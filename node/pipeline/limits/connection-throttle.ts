@@ -32,7 +32,7 @@ export class ConnectionThrottle {
     return this.#options.tokens - this.#tokens
   }
 
-  /** Whether to admit a connection; takes its tokens. */
+  /** Decides whether to admit a connection, and takes its tokens if so. */
   admit(wanted: WantedSession, nowMs: number): boolean {
     const { tokens, weightEnabled } = this.#options
     if (tokens <= 0) return true

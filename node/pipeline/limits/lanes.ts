@@ -7,13 +7,19 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
 import type { TxnBody } from '../../../lib/wire/records/txn.ts'
 
-/** Lighter writes are in no lane: `globalOutstandingLimit` limits their memory well enough. */
+/**
+ * Writes up to this weight belong to no lane, because `globalOutstandingLimit` limits their memory
+ * well enough.
+ */
 export const UNWEIGHED_BYTES: number = 2 << 10
 const HEAVY_BYTES: number = 128 << 10
-/** Each part of a multi and each entry of an ACL list becomes several objects. */
+/**
+ * The memory per byte of a parsed request, because each part of a multi and each ACL entry becomes
+ * several objects.
+ */
 const PARSED_PER_BYTE = 16
 const TXN_BYTES = 256
-/** With a shorter record, the ACL list does not matter. */
+/** A record up to this size is too short for its ACL to affect its weight. */
 const SHORT_RECORD_BYTES = 256
 
 /**
@@ -35,15 +41,15 @@ export function writeWeight(
   return sizeBytes + (end - aclAt) * PARSED_PER_BYTE
 }
 
-/** The same for a transaction whose log entry has this size. */
+/** The weight of a transaction whose log entry has this size. */
 export function txnWeight(body: TxnBody, sizeBytes: number): number {
   const hasParts = body.type === OpCode.multi || ('acl' in body && body.acl.length > 1)
   return TXN_BYTES + sizeBytes * (hasParts ? PARSED_PER_BYTE : 1)
 }
 
 /**
- * Parsed, such a multi needs megabytes. The member reviews its memory before it parses one:
- * afterwards a collection could not free the parts.
+ * Whether a multi would need megabytes once it is parsed. The member reviews its memory before
+ * parsing it, because afterwards a garbage collection could not free the parts.
  */
 export function isHugeMulti(type: number, sizeBytes: number): boolean {
   return type === OpCode.multi && sizeBytes > HEAVY_BYTES

@@ -19,9 +19,9 @@ import { WritePace } from './write-pace.ts'
 
 /** A request that waits to be taken; a connection has at most one. */
 export type ThrottledRequest =
-  /** The whole frame, and its `writeWeight` or 0. */
+  /** A request, with its whole frame and its `writeWeight`, or 0 for a read. */
   | { readonly bytes: Uint8Array; readonly weight: number; readonly receivedAtMs: number }
-  /** A new session, its time-out negotiated already. */
+  /** A request for a new session, whose timeout is already negotiated. */
   | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
 /**
@@ -31,7 +31,10 @@ export type ThrottledRequest =
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
-/** A write that a former leader has lost is never committed. */
+/**
+ * How long a write of a closed connection stays counted, because one that a former leader has lost
+ * is never committed.
+ */
 const ORPHAN_MAX_MS = 5000
 
 /** Bytes that may pile up on a connection whose frames are not being taken. */
@@ -60,13 +63,19 @@ export class Limits {
   readonly pace: WritePace
   /** Requests taken and not answered yet. */
   outstanding = 0
-  /** The write that has left `outstanding` last: the one whose reply is being written. */
+  /**
+   * The write that most recently stopped counting as outstanding, which is the one whose reply is
+   * being written.
+   */
   lastWrite: WriteRequest | ForwardedWrite | undefined = undefined
-  /** On a learner: bytes of writes that the leader has not answered. */
+  /** On a learner, the bytes of the writes that the leader hasn't answered yet. */
   #forwardedBytes = 0
   /** Bytes of the large requests in flight (largeRequestThreshold). */
   #largeBytes = 0
-  /** Connections wait above this number of requests; follows the configuration in force. */
+  /**
+   * The number of outstanding requests above which connections must wait. It depends on the
+   * configuration in force.
+   */
   outstandingLimit: number
   /** Requests that wait to be taken, oldest first. */
   readonly throttled: Map<Connection, ThrottledRequest> = new Map()
@@ -75,8 +84,8 @@ export class Limits {
   /** A throttled request may fit now. `release` looks at them only while this is set. */
   mayTakeThrottled = false
   /**
-   * Monotonic: writes are refused until then, because the log may soon be unable to grow. This is
-   * the log of the member that decides on writes: this member or its leader.
+   * The monotonic time until which writes are refused, because the log of this member or of its
+   * leader may soon be unable to grow.
    */
   writesRefusedUntilMs = 0
   readonly #metrics: Metrics
@@ -127,7 +136,7 @@ export class Limits {
 
   // ------------------------------------------------------------------------- requests in flight
 
-  /** The request is in flight until `answered` is called. */
+  /** Counts a request as in flight until `answered` is called. */
   taken(request: Waiting): void {
     this.outstanding++
     if (request.waits === 'forwarded') this.#forwardedBytes += request.sizeBytes
@@ -149,7 +158,10 @@ export class Limits {
     if (request.waits === 'commit' || request.waits === 'forwarded') this.lastWrite = request
   }
 
-  /** The connection of this request has ended. The leader still holds a forwarded write. */
+  /**
+   * Handles a request whose connection has ended. A forwarded write still counts, because the
+   * leader still holds it.
+   */
   abandoned({ sessionId }: Connection, request: Waiting): void {
     if (request.waits === 'forwarded' && request.heavy !== undefined) {
       const key = `${sessionId} ${request.xid}`
@@ -163,7 +175,7 @@ export class Limits {
     this.answered(request)
   }
 
-  /** A transaction of another member is applied. */
+  /** Called when another member's transaction is applied. */
   committed({ clientId, cxid }: Txn): void {
     if (this.#orphans.size > 0) this.#endOrphan(`${clientId} ${cxid}`)
   }
@@ -175,7 +187,7 @@ export class Limits {
   }
 
   /**
-   * Counts a request in flight towards `WEIGHT_MAX` and its lane, until it is answered. `bytes`:
+   * Counts a request in flight towards `WEIGHT_MAX` and its lane, until it is answered. `bytes` is
    * the weight of a write, or the size of another request.
    */
   weigh(connection: Connection, request: Waiting, operation: Operation, bytes: number): void {
@@ -205,9 +217,7 @@ export class Limits {
     return request !== undefined && 'bytes' in request ? request.bytes.length : 0
   }
 
-  /**
-   * request_throttle_max_requests: while this many requests are in process, others wait in order.
-   */
+  /** Whether a request must queue because request_throttle_max_requests are already in process. */
   mustQueue(): boolean {
     return this.isFull || (this.throttled.size > 0 && this.#throttleMax < Number.POSITIVE_INFINITY)
   }
@@ -216,7 +226,7 @@ export class Limits {
     return this.outstanding >= this.#throttleMax
   }
 
-  /** The request waits, and with it everything that its connection sends later. */
+  /** Makes a request wait, and with it everything that its connection sends later. */
   throttle(connection: Connection, request: ThrottledRequest): void {
     if ('bytes' in request) this.beginLarge(request, request.bytes.length)
     this.throttled.set(connection, request)
@@ -235,16 +245,16 @@ export class Limits {
   }
 
   /**
-   * Refused writes get the error code of a member without a quorum, which every client knows.
-   * Sessions can still be closed.
+   * Whether a write is accepted now. Refused writes get the error code of a member without a
+   * quorum, which every client knows. Sessions can still be closed.
    */
   takesWrite(type: number, nowMs: number): boolean {
     return nowMs >= this.writesRefusedUntilMs || type === OpCode.closeSession
   }
 
   /**
-   * The leader has refused a write, which cost it a transaction. Spare it further writes for a
-   * while.
+   * Records that the leader has refused a write. Each refusal costs it a transaction, so further
+   * writes are refused here for a while.
    */
   refusedByLeader(nowMs: number): void {
     this.writesRefusedUntilMs = nowMs + ASKED_AGAIN_MS
@@ -252,7 +262,7 @@ export class Limits {
 
   // ----------------------------------------------------------------------------- large requests
 
-  /** Whether a request of this size fits beside the large ones in flight. */
+  /** Whether a request of this size fits in addition to the large ones in flight. */
   hasCapacityFor(sizeBytes: number): boolean {
     if (sizeBytes <= this.#largeAboveBytes) return true
     return this.#largeBytes + sizeBytes <= this.#largeMaxBytes
@@ -324,7 +334,7 @@ export class Limits {
     if (connection.unreadBytes > UNREAD_REQUESTS_PAUSE_BYTES) this.hold(connection)
   }
 
-  /** The connection ended, and with it the request that waited. */
+  /** Forgets a connection that has ended, together with its waiting request. */
   closed(connection: Connection): void {
     this.heldBack.delete(connection)
     this.connections.left(connection)
@@ -337,7 +347,7 @@ function waitsForMember(request: Waiting | undefined): boolean {
   return request?.waits === 'commit' || request?.waits === 'forwarded'
 }
 
-/** 0 or less: no limit. */
+/** Converts a setting in which 0 or less means no limit. */
 function limitOf(value: number): number {
   return value > 0 ? value : Number.POSITIVE_INFINITY
 }

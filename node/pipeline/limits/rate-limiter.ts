@@ -1,14 +1,17 @@
 import type { Connection } from '../connection.ts'
 
-/** A connection may use the rate of this much time at once. */
+/** The size of a burst. A connection may use this much time's worth of its rate at once. */
 export const BURST_MS = 1000
 
 /** A token bucket for each connection. A request costs the time that it takes at the given rate. */
 export class RateLimiter {
-  /** Monotonic: the requests so far have used the rate up to this time. */
+  /** For each connection, the monotonic time up to which its requests have used up the rate. */
   readonly #dueMs = new WeakMap<Connection, number>()
 
-  /** How long the connection has to wait after such a request. 0 or less: it is within its rate. */
+  /**
+   * How long the connection has to wait after such a request. The result is 0 or less if it is
+   * within its rate.
+   */
   waitMs(connection: Connection, costMs: number, nowMs: number): number {
     const dueMs = this.#dueMs.get(connection) ?? Number.NEGATIVE_INFINITY
     return Math.max(dueMs - nowMs, -BURST_MS) + costMs

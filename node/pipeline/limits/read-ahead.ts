@@ -6,7 +6,10 @@
 import { Writer } from '../../../lib/wire/writer.ts'
 import { ByteStream } from '../../tree/streams.ts'
 
-/** A client that sends this much without taking any output is not waiting for one request. */
+/**
+ * The most that is read ahead. A client that sends this much without reading any output isn't just
+ * stuck in one request.
+ */
 export const READ_AHEAD_MAX_BYTES: number = 64 << 20
 /** As much as one read from a socket returns. */
 const CHUNK_BYTES: number = 64 << 10
@@ -23,14 +26,18 @@ export class ReadAhead {
   }
 
   /**
-   * A backlog may take longer than the session timeout, and a client that can't finish its request
-   * meanwhile gives up. So the member keeps receiving, at half the rate at which it catches up.
+   * Whether the member may keep receiving. A backlog may take longer than the session timeout, and
+   * a client that can't finish its request meanwhile gives up. So the member keeps receiving, at
+   * half the rate at which it catches up.
    */
   get hasCredit(): boolean {
     return this.#creditBytes > 0
   }
 
-  /** `takenBytes`: all output that has ever left the client's socket. */
+  /**
+   * Whether the limit is reached. `takenBytes` is the total output that has left the client's
+   * socket.
+   */
   isFull(takenBytes: number): boolean {
     return takenBytes === this.#takenBytes && this.#addedBytes >= READ_AHEAD_MAX_BYTES
   }

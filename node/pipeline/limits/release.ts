@@ -90,5 +90,5 @@ function proceed(pipeline: Pipeline, connection: Connection, request: ThrottledR
   }
 }
 
-/** Executed however long they waited. */
+/** Requests that are executed no matter how long they have waited. */
 const NEVER_LATE: ReadonlySet<number> = new Set([OpCode.ping, OpCode.closeSession])

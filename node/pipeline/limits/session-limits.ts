@@ -22,10 +22,13 @@ interface Ports {
   readonly timers: Pick<Timers, 'after'>
 }
 
-/** Sums of fractions must not cost a session the last request of its burst. */
+/** A tolerance, so that rounding errors don't cost a session the last request of its burst. */
 const ROUNDING_MS = 1e-3
 
-/** Clients send these by themselves, and would not notice a refusal. */
+/**
+ * Requests that don't count towards the rate. Clients send them automatically, and wouldn't notice
+ * a refusal.
+ */
 const FREE: ReadonlySet<number> = new Set([
   OpCode.ping,
   OpCode.closeSession,
@@ -42,10 +45,16 @@ export class SessionLimits {
   readonly #warnings: WarningLimiter
   readonly #onClosed: () => void
   readonly #rate = new RateLimiter()
-  /** The ephemerals of the session whose transaction is being prepared, its own included. */
+  /**
+   * The number of ephemeral znodes of the session whose transaction is being prepared, including
+   * those of that transaction.
+   */
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
-  /** `onClosed`: a connection was closed between two turns, which may let others go on. */
+  /**
+   * `onClosed` is called when a connection was closed between two turns, which may let others
+   * continue.
+   */
   constructor(
     keys: Config['limits']['perSession'],
     memory: MemoryBudget,
@@ -62,15 +71,15 @@ export class SessionLimits {
     this.#onClosed = onClosed
   }
 
-  /** A role begins, which has no pending changes. */
+  /** Resets the state for a new role, which has no pending changes. */
   startOver(): void {
     this.#owned.zxid = NO_ZXID
   }
 
   /**
-   * Whether the connection may set this watch: `ok`, or the error for its client. A watch that it
-   * restores after a reconnect may exceed `session.maxWatches`. Clients ignore errors of
-   * setWatches, so they would wait for events that never come.
+   * Returns `ok` if the connection may set this watch, and otherwise the error for its client. A
+   * watch that it restores after a reconnect may exceed `session.maxWatches`. Clients ignore errors
+   * of setWatches, so they would wait for events that never come.
    */
   watchRefusal(
     connection: Connection,
@@ -99,7 +108,10 @@ export class SessionLimits {
     return this.knownTo(connection, ErrorCode.quotaExceeded)
   }
 
-  /** `ok`, or the error for the client. Deletes in the same multi free no quota. */
+  /**
+   * Returns `ok` if the session may create another ephemeral znode, and otherwise the error.
+   * Deletes in the same multi don't free any quota.
+   */
   ephemeralRefusal(checks: WriteChecks, session: SessionId): ErrorCode {
     const { maxEphemerals, oldErrorCodes } = this.#keys
     if (maxEphemerals === 0) return ErrorCode.ok
@@ -145,9 +157,9 @@ export class SessionLimits {
   }
 
   /**
-   * The error in a form that the client knows. QuotaExceeded and ThrottledOp came with Apache 3.7.
-   * A client without the read-only byte of 3.4 is older, and node-zookeeper-client ends its process
-   * at an unknown code.
+   * Converts an error to one that the client knows. QuotaExceeded and ThrottledOp came with Apache
+   * 3.7. A client without the read-only byte of 3.4 is older, and node-zookeeper-client ends its
+   * process at an unknown code.
    */
   knownTo(connection: Connection, err: ErrorCode): ErrorCode {
     const { maxWatches, maxEphemerals } = this.#keys
@@ -178,12 +190,18 @@ export class SessionLimits {
   }
 }
 
-/** As `watch_count` counts: a persistent watch that is not recursive is in both tables. */
+/**
+ * Counts a connection's watches as `watch_count` does, in which a persistent watch that isn't
+ * recursive counts twice.
+ */
 export function watchCount({ data, child }: Watches, connection: Connection): number {
   return data.countOf(connection) + child.countOf(connection)
 }
 
-/** Ephemerals that the proposed transactions add to those of the session; negative: they remove. */
+/**
+ * How many ephemeral znodes the proposed transactions add to the session. The result is negative if
+ * they remove some.
+ */
 function pendingEphemerals({ changes, tree }: WriteChecks, session: SessionId): number {
   const paths = new Set<string>()
   for (const { path } of changes.ephemeralsOf(session)) paths.add(path)

@@ -7,11 +7,11 @@ import type { Connection } from '../connection.ts'
 import { Pause } from '../pause.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
-/** The first rate lets one connection fill the backlog in this time. */
+/** The initial rate is chosen so that one connection would take this long to fill the backlog. */
 const FILL_SECONDS = 20
-/** Locks and registrations stay far below this. */
+/** The lowest rate. Locks and registrations stay far below it. */
 const LEAST_BYTES_PER_SECOND: number = 32 << 10
-/** A rate ends by itself, because the voter may never return. */
+/** How long a rate applies without being renewed, because the voter may never return. */
 const LASTS_MS = 10_000
 
 export class WritePace {
@@ -26,7 +26,7 @@ export class WritePace {
     this.#timers = timers
   }
 
-  /** For each connection; 0: no limit. */
+  /** The rate for each connection, or 0 if there is no limit. */
   get bytesPerSecond(): number {
     if (this.#bytesPerSecond > 0 && this.#clock.monotonicMs() >= this.#untilMs) this.set(0)
     return this.#bytesPerSecond
@@ -37,24 +37,28 @@ export class WritePace {
     if (bytesPerSecond > 0) this.#untilMs = this.#clock.monotonicMs() + LASTS_MS
   }
 
-  /** A backlog of this size has overflowed at the present rate. */
+  /** Lowers the rate, because a backlog of this size has overflowed at the current one. */
   lower(backlogBytes: number): void {
     const rate = this.bytesPerSecond / 4 || backlogBytes / FILL_SECONDS
     this.set(Math.floor(Math.max(LEAST_BYTES_PER_SECOND, rate)))
   }
 
-  /** The transfer makes progress. */
+  /** Keeps the rate in force, because the transfer is making progress. */
   renew(): void {
     this.set(this.bytesPerSecond)
   }
 
-  /** The write is taken in any case. Above the rate, the next request of its connection waits. */
+  /**
+   * Counts a write, which is always accepted. If the connection is above the rate, its next request
+   * waits.
+   */
   charge(connection: Connection, sizeBytes: number, nowMs: number): void {
     const { bytesPerSecond } = this
     if (bytesPerSecond === 0) return
     const waitMs = Math.min(
       this.#rate.waitMs(connection, (sizeBytes * 1000) / bytesPerSecond, nowMs),
-      // Its pings wait too, and the client must not take that for silence.
+      // Limit the pause, because the client's pings wait too and it must not think that the server
+      // is silent.
       (connection.session?.timeoutMs ?? 0) / 4,
     )
     this.#rate.take(connection, waitMs, nowMs)

@@ -18,14 +18,17 @@ import { SessionCount } from './session-count.ts'
 import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
 
-/** The default of `client.unreadMaxBytes`, as a part of the limit. */
+/** The default of `client.unreadMaxBytes`, as a share of the limit. */
 const UNREAD_PART: number = 1 / 8
-/** Shared replies may use this part of the memory that clients leave free, up to a fixed size. */
+/** Shared replies may use this share of the memory that clients leave free, up to a fixed size. */
 const SHARED_PART: number = 1 / 8
 const SHARED_MAX_BYTES: number = 256 << 20
-/** More than one value of the longest usual size. */
+/** The minimum for the size limit of a reply, which fits one value of the largest usual size. */
 const REPLY_LEAST_BYTES: number = 3 << 19
-/** While reads wait, there may be no traffic that would lead to the next review. */
+/**
+ * How soon the budget is reviewed again while reads wait, because there may be no traffic to
+ * trigger a review.
+ */
 const RETRY_MS = 50
 const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
@@ -52,7 +55,7 @@ export class MemoryBudget {
   readonly #owner: Owner
   readonly #ports: Ports
   #shares: MemoryShares
-  /** In the order of arrival. */
+  /** The holdings of all clients, in the order of their arrival. */
   readonly #holdings = new Map<Holder, Holding>()
   #dropped: { readonly holder: Holder; readonly reason: string }[] = []
   /** Output of dropped holders. A socket releases it only when the round of the event loop ends. */
@@ -79,7 +82,7 @@ export class MemoryBudget {
     return this.#shares
   }
 
-  /** What clients hold beside the tree. */
+  /** The memory that clients hold, in addition to the tree. */
   get clientsBytes(): number {
     return this.#decision.usedBytes
   }
@@ -88,13 +91,13 @@ export class MemoryBudget {
     return this.#decision.maxBytes
   }
 
-  /** What the budget has beside the tree, without any client. */
+  /** The memory that the tree leaves in the budget, before any client's use is subtracted. */
   get besideTreeBytes(): number {
     const { clientBytes, dataBytes } = this.#shares
     return clientBytes + Math.max(0, dataBytes - this.#owner.database.tree.footprintBytes)
   }
 
-  /** From here on the largest holders get no further watch. */
+  /** The watch memory from which the largest holders get no further watches. */
   get watchesMaxBytes(): number {
     return this.#decision.admission.watchesMaxBytes
   }
@@ -108,19 +111,25 @@ export class MemoryBudget {
     return Math.max(REPLY_LEAST_BYTES, this.#decision.replyMaxBytes)
   }
 
-  /** For one learner. Rather than be killed, a leader drops the learners that are far behind. */
+  /**
+   * The backlog limit for one learner. A leader drops learners that are far behind rather than run
+   * out of memory.
+   */
   get backlogMaxBytes(): number {
     return this.#shares.backlogBytes / (this.#decision.isCritical ? 4 : 1)
   }
 
-  /** For transactions that wait for the next write of the log. */
+  /** The memory limit for transactions that wait for the next write to the log. */
   get unwrittenMaxBytes(): number {
     const { backlogBytes, laneBytes } = this.#shares
     // The buffer that holds them grows by doubling.
     return Math.max(2 * laneBytes, Math.min(backlogBytes, -this.#excessBytes / 4))
   }
 
-  /** The kernel holds much for sockets. It would go on holding that for one that is only closed. */
+  /**
+   * Whether the kernel holds a lot of memory for sockets. It would keep that memory for a socket
+   * that is only closed rather than reset.
+   */
   get areSocketsLarge(): boolean {
     return this.#areSocketsLarge
   }
@@ -134,12 +143,14 @@ export class MemoryBudget {
     return this.#decision.mayReadAhead
   }
 
-  /** Large reads have to wait. */
+  /** Whether large reads have to wait for memory. */
   get isShortOfRoom(): boolean {
     return this.#decision.largeReads !== 'served'
   }
 
-  /** Whether a large read may be served. `isOverdue`: its client must get some bytes soon. */
+  /**
+   * Whether a large read may be served. `isOverdue` says that its client must get some bytes soon.
+   */
   hasRoom(isOverdue: boolean): boolean {
     return !this.isShortOfRoom || (isOverdue && this.#decision.largeReads === 'delayed')
   }
@@ -151,7 +162,7 @@ export class MemoryBudget {
   }
 
   /**
-   * The holder has large output that could not wait. If dropping others frees nothing in time, the
+   * Makes room for large output that can't wait. If dropping others frees nothing in time, the
    * holder itself is dropped.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
@@ -168,12 +179,12 @@ export class MemoryBudget {
     if (this.#creditBytes < 0) this.#owner.turn(() => this.review())
   }
 
-  /** Its socket is closed. */
+  /** Forgets a holder whose socket has closed. */
   forget(holder: Holder): void {
     this.#holdings.delete(holder)
   }
 
-  /** The member may hold this much more from now on. Only within a turn. */
+  /** Records that the member may now hold this many more bytes. Call it only within a turn. */
   charge(bytes: number): void {
     this.#creditBytes -= bytes
     if (this.#creditBytes < 0) this.review()
@@ -187,7 +198,10 @@ export class MemoryBudget {
     return holder.watchBytes() + bytes <= clientWatchesMaxBytes
   }
 
-  /** Four-letter words pass even if sessions do not, so that probes and `zk status` work. */
+  /**
+   * Whether a connection is admitted. Connections pass even when sessions don't, so that probes and
+   * `zk status` keep working.
+   */
   admitsConnection(address: string): boolean {
     if (!this.#decision.admission.refusedConnections.has(address)) return true
     this.offenders.refusedAddress(address, 'connections')
@@ -209,7 +223,7 @@ export class MemoryBudget {
     return this.#shares.limitBytes !== limitBytes
   }
 
-  /** Only within a turn. */
+  /** Measures all holders and applies the policy. Call it only within a turn. */
   review(): void {
     const { footprintBytes, replies } = this.#owner.database.tree
     const nowMs = this.#ports.clock.monotonicMs()
@@ -278,7 +292,7 @@ export class MemoryBudget {
     this.#pinnedBytes += replyBytes
   }
 
-  /** The end of that turn serves the reads for which there is room by then. */
+  /** Schedules another turn, at whose end the reads that now have room are served. */
   #retryLater(): void {
     if (this.#willRetry) return
     this.#willRetry = true

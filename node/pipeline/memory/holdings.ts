@@ -4,26 +4,32 @@ import type { SocketQueues } from './system-memory.ts'
 
 /** A client connection, or an HTTP connection with an answer that is being sent. */
 export interface Holder {
-  /** `address:port` */
+  /** The client's `address:port`. */
   readonly client: string
   readonly remote: { readonly address: string }
-  /** 0: it has none. */
+  /** The session id, or 0 if there is none. */
   readonly sessionId: bigint
-  /** The objects of the connection and of its socket. */
+  /** The memory of the objects for the connection and its socket. */
   baseBytes(): number
   watchBytes(): number
-  /** Requests that are incomplete, or wait to be executed. */
+  /** The memory of requests that are incomplete or waiting to be executed. */
   requestBytes(): number
   /** The memory of the output that the kernel has not taken yet. */
   queuedBytes(): number
-  /** All that was ever handed to its socket, and the part that still waits there for the kernel. */
+  /**
+   * The total bytes handed to the socket, and the part of them that is still waiting for the
+   * kernel.
+   */
   sentBytes(): number
   socketBytes(): number
-  /** The client has taken output that had to wait, or has sent bytes that wait now. */
+  /**
+   * Called when the client has read output that had been waiting, or has sent bytes that are now
+   * waiting.
+   */
   onSignOfLife?(): void
   /** The timeout of its session, if only a sign of life can keep that session from expiring. */
   endangeredTimeoutMs?(nowMs: number): number | undefined
-  /** There may be room for more of its output. */
+  /** Called when there may be room for more of the holder's output. */
   continueLongReply?(): void
   /** Frees its buffers at once. This may happen while a write is being applied. */
   drop(): void
@@ -45,10 +51,13 @@ export class Holding implements MemoryUsage {
   /** All output that the kernel has taken, and what it still had of that when we last looked. */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined
-  /** Output waits for the client. What the member itself withholds does not count. */
+  /**
+   * True if output is waiting for the client to read it. Output that the member itself withholds
+   * doesn't count.
+   */
   #isBehind = false
   #movedAtMs = 0
-  /** The first `checkForStall` since the output last moved. */
+  /** The time of the first `checkForStall` since the output last moved. */
   #suspectedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(holder: Holder) {
@@ -70,8 +79,8 @@ export class Holding implements MemoryUsage {
   }
 
   /**
-   * `queues`: undefined if this review has not asked the kernel. Returns whether the client has
-   * shown a sign of life (`Holder.onSignOfLife`).
+   * Measures the holder. `queues` is undefined if this review has not asked the kernel. Returns
+   * whether the client has shown a sign of life (`Holder.onSignOfLife`).
    */
   measure(queues: SocketQueues | undefined, countsKernel: boolean, nowMs: number): boolean {
     const { holder, requestBytes } = this
@@ -93,15 +102,19 @@ export class Holding implements MemoryUsage {
     return hasRead || this.requestBytes > requestBytes
   }
 
-  /** Call this only while the kernel is asked regularly. Otherwise a slow reader looks stalled. */
+  /**
+   * Checks whether the client has stopped reading. Call this only while the kernel is asked
+   * regularly. Otherwise a slow reader looks stalled.
+   */
   checkForStall(nowMs: number): void {
     if (this.#suspectedAtMs < this.#movedAtMs) this.#suspectedAtMs = nowMs
     if (nowMs - this.#suspectedAtMs >= STALLED_MS) this.reader = 'stalled'
   }
 
   /**
-   * A socket reports only complete writes, and Linux takes more only when a third of its buffer is
-   * free. For a slow reader that can take many seconds, so the kernel's own queue counts too.
+   * Whether the client has read any output. A socket reports only complete writes, and Linux takes
+   * more only when a third of its buffer is free. For a slow reader that can take many seconds, so
+   * the kernel's own queue counts too.
    */
   #hasMoved(takenBytes: number, queues: SocketQueues | undefined): boolean {
     const before = this.#sendQueueBytes

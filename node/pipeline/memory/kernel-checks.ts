@@ -5,11 +5,16 @@
  */
 import type { Holding } from './holdings.ts'
 
-/** After this time without progress a socket is still. Checks are at least this far apart. */
+/**
+ * After this time without progress, a socket counts as still. Checks are at least this far apart.
+ */
 const STILL_MS = 500
 /** It takes two checks to see progress, and both have to come before the session expires. */
 const CHECKS_PER_TIMEOUT = 5
-/** Half of the part of the clients' memory at which stalled clients are disconnected. */
+/**
+ * The share of the clients' memory from which still sockets are checked. It is half the share at
+ * which stalled clients are disconnected.
+ */
 const CONTESTED_PART: number = 1 / 8
 
 export class KernelChecks {

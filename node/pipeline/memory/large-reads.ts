@@ -7,10 +7,13 @@ import { multiReadBytes } from '../ops/multi-read.ts'
 
 /** A read with a shorter reply never waits for room. */
 const LARGE_OUTPUT_BYTES: number = 32 << 10
-/** The reply or the notifications repeat the paths of the request. */
+/** Operations whose reply or notifications repeat the paths in the request. */
 const ECHOES: ReadonlySet<number> = new Set([OpCode.sync, OpCode.setWatches, OpCode.setWatches2])
 
-/** An estimate before the reply is written. `reader` is past the header, and stays there. */
+/**
+ * Estimates whether a read will have a large reply. `reader` must be past the header, and isn't
+ * moved.
+ */
 export function isLargeRead(tree: DataTree, type: number, reader: Reader): boolean {
   const { position, remaining, view } = reader
   const isList = type === OpCode.getChildren || type === OpCode.getChildren2

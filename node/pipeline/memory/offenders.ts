@@ -9,7 +9,7 @@ import type { Holder, Holding } from './holdings.ts'
 const SHOWN_MS = 10_000
 
 export class Offenders {
-  /** Counted since the start. */
+  /** The number of watches refused since the start. */
   #refusedWatches = 0
   #disconnections = 0
   readonly #clock: Clock
@@ -45,7 +45,7 @@ export class Offenders {
     this.#refused(text, text)
   }
 
-  /** Returns the reason, which the end of the connection logs. */
+  /** Records a disconnect, and returns the reason that is logged when the connection ends. */
   disconnected(holding: Holding, allBytes: number, maxBytes: number): string {
     this.#disconnections++
     const kinds: [number, string][] = [

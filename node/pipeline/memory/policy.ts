@@ -15,35 +15,51 @@ export const SMALL_OUTPUT_BYTES: number = 16 << 10
 /** A client that has taken none of its output for this long has stopped reading. */
 export const STALLED_MS = 5000
 
-/** Parts of the room for replies. From here on, large replies are streamed from the tree. */
+/**
+ * Thresholds, as shares of the room for replies. From this one on, large replies are streamed from
+ * the tree.
+ */
 const STREAMED_PART: number = 1 / 4
-/** From here on, large reads are delayed for a limited time. */
+/** From this share on, large reads are delayed for a limited time. */
 const DELAYED_PART: number = 1 / 2
-/** From here on, they wait until there is room. */
+/** From this share on, large reads wait until there is room. */
 const STOPPED_PART: number = 3 / 4
 /**
- * Parts of the clients' memory. When connections and watches reach the first, the largest holders
- * get no more. Above the second they are disconnected, so that requests and replies keep the rest.
+ * Two thresholds, as shares of the clients' memory. When connections and watches reach the first,
+ * the largest holders get no more. Above the second they are disconnected, so that requests and
+ * replies keep the rest.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
-/** Requests that can't be executed yet are read only while clients use less than this part. */
+/**
+ * Requests that can't be executed yet are read only while clients use less than this share of their
+ * memory.
+ */
 const READ_AHEAD_PART: number = 1 / 2
-/** A client, an address or all stalled clients count as the cause of a shortage above this part. */
+/**
+ * A client, an address or all stalled clients count as the cause of a shortage above this share of
+ * the memory.
+ */
 const CAUSE_PART: number = 1 / 4
-/** Clients are disconnected until the sum is this part below its limit, so that it stays there. */
+/** Clients are disconnected until the sum is this share below its limit, so that it stays there. */
 const HYSTERESIS_PART: number = 1 / 8
-/** The next review comes when clients have added this part of their memory. */
+/** The next review comes when clients have added this share of their memory. */
 const CREDIT_PART: number = 1 / 8
-/** Watches may use this part of the clients' memory, however many connections there are. */
+/** Watches may use this share of the clients' memory, however many connections there are. */
 const WATCHES_LEAST_PART: number = 1 / 8
-/** When clients are compared, a size or a difference below this part of the larger one is minor. */
+/**
+ * When clients are compared, a size or difference is ignored if it is below this share of the
+ * larger client.
+ */
 const MINOR_PART: number = 1 / 8
-/** The watches of a small session need at most this part of `clientBytes`. */
+/** A session counts as small if its watches need at most this share of `clientBytes`. */
 const SMALL_PART: number = 1 / 128
 /** No client is disconnected for buffers of this size. */
 const TRIVIAL_BYTES: number = 4 << 10
-/** Buffers weigh once more for each such time without progress, up to `STALLED_MS`. */
+/**
+ * When clients are ranked, their buffers count once more for each such period without progress, up
+ * to `STALLED_MS`.
+ */
 const AGE_STEP_MS = 250
 
 /** What one client makes the member hold. */
@@ -53,26 +69,29 @@ export interface MemoryUsage {
   readonly baseBytes: number
   readonly watchBytes: number
   readonly requestBytes: number
-  /** Replies and notifications in the process. */
+  /** The memory of replies and notifications in the process. */
   readonly replyBytes: number
-  /** The same in the kernel, if they count towards the limit. */
+  /** The memory of replies and notifications in the kernel, if that counts towards the limit. */
   readonly kernelBytes: number
-  /** For how long it has had buffers without taking any output. */
+  /** How long the client has had buffers without reading any output. */
   readonly stillMs: number
-  /** `unknown`: no output has had to wait for it, or only very recently. */
+  /**
+   * Whether the client reads its output. It is `unknown` if no output has had to wait for it, or
+   * only very recently.
+   */
   readonly reader: 'reading' | 'stalled' | 'unknown'
 }
 
 export interface Measurements<Client extends MemoryUsage> {
   readonly shares: MemoryShares
   readonly unreadMaxBytes: number
-  /** The tree and the sessions. */
+  /** The memory of the tree and the sessions. */
   readonly dataBytes: number
   /** By how much the process and its sockets are larger than `safeBytes`. Usually negative. */
   readonly excessBytes: number
   /** Output of disconnected clients. Sockets release it when the round of the event loop ends. */
   readonly pinnedBytes: number
-  /** In the order of arrival. */
+  /** All clients, in the order of their arrival. */
   readonly clients: readonly Client[]
 }
 
@@ -83,16 +102,19 @@ export interface Drop<Client> {
   readonly maxBytes: number
 }
 
-/** Who gets further watches, sessions and connections. */
+/** Which clients may get further watches, sessions and connections. */
 export interface MemoryAdmission {
   /** When all watches need this much, a client may only hold `clientWatchesMaxBytes`. */
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
-  /** A session from these may be the largest one, but many smaller ones elsewhere are the cause. */
+  /**
+   * The addresses that are exempt from that limit. One of their sessions may be the largest, but
+   * many smaller ones elsewhere cause the shortage.
+   */
   readonly exemptFromWatchLimit: ReadonlySet<string>
   readonly refusedSessions: ReadonlySet<string>
   readonly refusedConnections: ReadonlySet<string>
-  /** The clients' memory with which no small session would be refused. */
+  /** The amount of client memory at which no small session would be refused. */
   readonly wantedBytes: number
 }
 
@@ -108,10 +130,13 @@ export interface Decision<Client> {
   readonly mayReadAhead: boolean
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number
-  /** Above this, disconnecting further clients would free their output too late. */
+  /**
+   * The limit for output of disconnected clients. Above it, disconnecting more would free their
+   * memory too late.
+   */
   readonly pinnedMaxBytes: number
   readonly admission: MemoryAdmission
-  /** The process has used up half of the margin between `safeBytes` and its limit. */
+  /** True if the process has used up half of the margin between `safeBytes` and its limit. */
   readonly isCritical: boolean
   /** The decision holds until clients have added this much. */
   readonly creditBytes: number
@@ -126,7 +151,8 @@ export function decide<Client extends MemoryUsage>(
   const isCritical = excessBytes > (shares.limitBytes - shares.safeBytes) / 2
   const availableBytes = Math.min(
     shares.dataBytes + shares.clientBytes - measured.dataBytes,
-    // The sums know nothing of garbage, free blocks and the links between members.
+    // Use the process's size too, because the sums don't include garbage, free blocks and the links
+    // between members.
     clients.sums.all + pinnedBytes - excessBytes,
   )
   const maxBytes = Math.floor(Math.max(shares.clientBytes / 2, availableBytes))
@@ -178,7 +204,7 @@ export function hasBuffers(client: MemoryUsage): boolean {
 type Kind = 'retained' | 'output' | 'buffers' | 'unread' | 'stalled' | 'all'
 
 const BYTES: Readonly<Record<Kind, (client: MemoryUsage) => number>> = {
-  /** What stays until the connection ends. */
+  /** The memory that stays in use until the connection ends. */
   retained: client => client.baseBytes + client.watchBytes,
   output: client => client.replyBytes + client.kernelBytes,
   /** What a client frees by reading its replies and completing its requests. */
@@ -228,8 +254,9 @@ class Clients<Client extends MemoryUsage> {
 }
 
 /**
- * Those that have held most for longest come first, so that a client in the middle of one large
- * request does not outrank stalled ones. Watches above `giantBytes` count as stalled buffers.
+ * Ranks clients by their buffers. Those that have held the most for the longest time come first, so
+ * that a client in the middle of one large request does not outrank stalled ones. Watches above
+ * `giantBytes` count as stalled buffers.
  */
 function byBuffers<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -247,8 +274,9 @@ function byBuffers<Client extends MemoryUsage>(
 }
 
 /**
- * The small sessions of an address count together, and come first only if a large session is minor
- * beside them. Among small sessions of about the same size, the newest comes first.
+ * Ranks clients by the memory that they retain. The small sessions of an address count together,
+ * and come first only if they far outweigh every large session. Among small sessions of about the
+ * same size, the newest comes first.
  */
 function byRetained<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -267,7 +295,7 @@ function byRetained<Client extends MemoryUsage>(
   return descending(all, client => rank.get(client) ?? BYTES.retained(client))
 }
 
-/** Without those of rank 0. */
+/** Sorts by descending rank, and leaves out the items of rank 0. */
 function descending<T>(all: readonly T[], rankOf: (each: T) => number): T[] {
   return all.filter(each => rankOf(each) > 0).sort((a, b) => rankOf(b) - rankOf(a))
 }

@@ -1,8 +1,8 @@
 /**
  * The part of the tree's memory that only coordination may use: small ephemeral znodes, their
- * parents, and counters. An administrator can also stop the writer, by a quota or an ACL.
+ * parents, and counters. An administrator can also use it to stop a writer with a quota or an ACL.
  *
- * A session may hold a fixed part of what is still free. So each greedy session gets less than the
+ * A session may hold a fixed share of what is still free. So each greedy session gets less than the
  * one before, and a modest one always finds some (Choudhury and Hahne, "Dynamic queue length
  * thresholds for shared-memory packet switches").
  */
@@ -15,19 +15,27 @@ import type { PendingNode } from '../pending-nodes.ts'
 
 const SESSION_PART: number = 1 / 64
 const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
-/** An epoch or a count, or the address that Curator writes by default. */
+/**
+ * The size of a value that fits an epoch, a count, or the address that Curator writes by default.
+ */
 export const TINY_VALUE_MAX_BYTES = 40
 export const PATH_MAX_BYTES = 1024
-/** For a quota, or for a short ACL list. */
+/** The growth that is allowed for a quota or a short ACL. */
 const RULE_MAX_BYTES: number = 4 << 10
 /**
- * Nothing tells the parent of a lock from any other empty znode until an ephemeral one follows. A
- * session may create this many before that.
+ * How many empty znodes a session may create before an ephemeral one proves that they are parents
+ * of a lock.
  */
 const UNPROVEN_MAX = 16
-/** A session may create more while all are below this part: Curator starts its recipes at once. */
+/**
+ * A session may exceed that number while all unproven parents together are below this share,
+ * because Curator starts all its recipes at once.
+ */
 const UNCOUNTED_PART: number = 1 / 8
-/** All unproven parents may take half of the reserve. Those with this many siblings, a quarter. */
+/**
+ * All unproven parents together may take half of the reserve, but only a quarter if they have this
+ * many siblings.
+ */
 const MANY_CHILDREN = 1000
 
 interface Account {
@@ -48,17 +56,23 @@ export class Reserve {
   readonly sizeBytes: number
   readonly startBytes: number
   readonly #accounts = new Map<SessionId, Account>()
-  /** By the path of a znode that was created. Whoever deletes it, its account gets a refund. */
+  /**
+   * The grants, by the path of the created znode. When the znode is deleted, its creator gets a
+   * refund, no matter which session deletes it.
+   */
   readonly #grants = new Map<string, Grant>()
   #unprovenBytes = 0
 
-  /** `startBytes`: the size of the tree at which the reserve begins. */
+  /** `startBytes` is the size of the tree at which the reserve begins. */
   constructor(startBytes: number, sizeBytes: number) {
     this.sizeBytes = sizeBytes
     this.startBytes = startBytes
   }
 
-  /** Whether the current transaction of `changes` may use the reserve. Then it is booked. */
+  /**
+   * Whether the current transaction of `changes` may use the reserve. If so, it is charged to the
+   * session.
+   */
   grants(session: SessionId, changes: PendingChanges, treeBytes: number): boolean {
     const account = this.#accounts.get(session) ?? { session, bytes: 0, unproven: new Set<Grant>() }
     const freeBytes = this.sizeBytes - Math.max(0, treeBytes - this.startBytes)
@@ -78,7 +92,7 @@ export class Reserve {
     return true
   }
 
-  /** The current transaction of `changes` is proposed. */
+  /** Refunds what the current transaction of `changes` frees, once it is proposed. */
   refund(changes: PendingChanges): void {
     if (this.#grants.size === 0) return
     for (const node of changes.changed()) {
@@ -100,7 +114,8 @@ export class Reserve {
     })
     const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
-    // Otherwise many locks at once would each create half of their path, and none its ephemeral.
+    // Prefer paths that are already started. Otherwise many concurrent locks would each create half
+    // of their path, and none its ephemeral znode.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
       if (grant === undefined || !account.unproven.has(grant)) return false
@@ -138,7 +153,10 @@ export class Reserve {
   }
 }
 
-/** Undefined: the znode holds data. */
+/**
+ * Classifies how a change uses the reserve. Returns undefined for a znode with ordinary data, which
+ * may not use it.
+ */
 function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
   const kind = changes.kindOf(node)
   const valueBytes = changes.dataLength(node)

@@ -4,11 +4,14 @@
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
-/** On a leader, which needs most. */
+/** The memory of a session on the leader, which needs the most. */
 const SESSION_BYTES = 512
-/** An address that has opened no more than these since sessions became many is no offender. */
+/**
+ * An address isn't an offender if it has opened at most this many sessions since the total became
+ * high.
+ */
 const FEW = 100
-/** The other addresses go on up to this multiple of the limit. */
+/** Other addresses may keep opening sessions up to this multiple of the limit. */
 const FOR_OTHERS = 1.25
 
 export class SessionCount {
@@ -25,7 +28,7 @@ export class SessionCount {
     return this.#owner.sessionCount * SESSION_BYTES
   }
 
-  /** Whether this address may open a session. Counts it. */
+  /** Decides whether this address may open a session, and counts it. */
   admits(address: string): boolean {
     const part = this.bytes / (this.#budget.shares.clientBytes / 2)
     if (part < 1 / 2) {

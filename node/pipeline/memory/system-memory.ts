@@ -10,7 +10,10 @@ export interface SystemMemory {
   limitBytes(): number
   /** The limit of the JavaScript heap, which Node.js has fixed at its start. */
   readonly heapLimitBytes: number
-  /** What the process uses without its sockets. Near `safeBytes` it frees its garbage first. */
+  /**
+   * What the process uses without its sockets. Near `safeBytes`, garbage is collected before
+   * measuring.
+   */
   usedBytes(safeBytes: number): number
   /** Buffers of all sockets in the kernel, if they count towards the limit. */
   socketBytes(): number
@@ -18,7 +21,7 @@ export interface SystemMemory {
   socketBytesByPeer(): ReadonlyMap<string, SocketQueues>
 }
 
-/** For a member that has no process of its own. */
+/** Fixed figures, for a member that doesn't have a process of its own. */
 export function fixedMemory(limitBytes: number): SystemMemory {
   return {
     limitBytes: () => limitBytes,

@@ -1,6 +1,6 @@
 /**
  * Decides whether a write may make the tree larger, by its net size and with all writes in flight.
- * It lasts for one role of the member that decides on writes.
+ * A leader or standalone server creates one instance for each role.
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
@@ -8,7 +8,7 @@ import type { PendingChanges } from '../pending-changes.ts'
 import { Reserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 
-/** The write that fills the tree may take this part of the reserve. */
+/** The write that fills the tree may take this share of the reserve. */
 const OVERSHOOT: number = 1 / 4
 
 export class TreeGrowth {
@@ -17,7 +17,7 @@ export class TreeGrowth {
   readonly #limit: TreeLimit
   /** The growth by transactions that are proposed and not yet applied. */
   #pendingBytes = 0
-  /** Exists while the tree is full, or nearly so. */
+  /** The reserve, which exists only while the tree is full or nearly full. */
   #reserve: Reserve | undefined = undefined
 
   constructor(tree: DataTree, changes: PendingChanges, limit: TreeLimit) {
@@ -26,7 +26,10 @@ export class TreeGrowth {
     this.#limit = limit
   }
 
-  /** Whether the current transaction of `changes` may be proposed. Then it counts as pending. */
+  /**
+   * Whether the current transaction of `changes` may be proposed. If so, its growth counts as
+   * pending.
+   */
   admits(session: SessionId, isExempt: boolean): boolean {
     const { growthBytes } = this.#changes
     if (growthBytes > 0 && !isExempt && !this.#fits(session, growthBytes)) {
@@ -54,7 +57,7 @@ export class TreeGrowth {
     if (this.#reserve?.sizeBytes !== reserveBytes) {
       // A lowered limit or Apache's leader may have left a larger tree. It needs locks too.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      // A limit that wavers must not add one reserve after the other.
+      // A fluctuating limit must not add one reserve after another.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
       this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }

@@ -6,22 +6,28 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { MemoryShares } from '../../config/memory.ts'
 import type { Database } from '../../tree/database.ts'
 
-/** A tree of this part of its limit is nearly full. */
+/** A tree counts as nearly full from this share of its limit on. */
 const NEARLY = 0.9
-/** The tree leaves memory to many small sessions in steps of this part, and at most a quarter. */
+/**
+ * The step by which the tree gives up memory for many small sessions. It gives up at most a
+ * quarter.
+ */
 const STEP: number = 1 / 32
 const STEPS_MAX = 8
 
 export interface VoterLimit {
   readonly bytes: number
-  /** Undefined: this member, or one that the leader has not named. */
+  /**
+   * The voter with this limit. It is undefined for this member itself, or if the leader hasn't
+   * named the voter.
+   */
   readonly member?: PeerId
 }
 
 export class TreeLimit {
   /** On a leader, the smallest limit of the other voters. On a learner, the leader's decision. */
   ofOthers: VoterLimit | undefined = undefined
-  /** Counted since the start. */
+  /** The number of writes refused since the start. */
   refusedWrites = 0
   readonly #budget: { readonly shares: MemoryShares }
   readonly #owner: { readonly database: Database }
@@ -38,7 +44,7 @@ export class TreeLimit {
     this.#heapLimitBytes = heapLimitBytes
   }
 
-  /** The tree that this member can hold. */
+  /** The size of the largest tree that this member can hold. */
   get ownBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     const bytes = Math.floor((dataBytes - reserveBytes) * (1 - this.#leftPart))
@@ -67,7 +73,10 @@ export class TreeLimit {
     return this.#owner.database.tree.footprintBytes >= this.bytes * NEARLY
   }
 
-  /** Small sessions need this much. A client that fills the tree must not crowd them out. */
+  /**
+   * Sets aside the memory that small sessions need, so that a client that fills the tree can't
+   * crowd them out.
+   */
   leaveToClients(bytes: number): void {
     const { clientBytes, dataBytes } = this.#budget.shares
     const steps = Math.ceil(Math.max(0, bytes - clientBytes) / (dataBytes * STEP))

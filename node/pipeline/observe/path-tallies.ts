@@ -7,11 +7,17 @@ import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { Tally } from './tally.ts'
 
-/** Znodes of the first two levels have as many slots again, so a deep subtree hides no other. */
+/**
+ * The number of slots. Znodes of the first two levels have the same number again, so that a deep
+ * subtree can't hide the others.
+ */
 export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
-/** A row has at least this part of the sum of a figure. Smaller ones count for their parent. */
+/**
+ * A path gets its own row if it has at least this share of a figure's total. Smaller ones count for
+ * their parent.
+ */
 const ROW_PART: number = 1 / 50
 const SLASH = 0x2f
 
@@ -30,7 +36,10 @@ class Branch {
 
 export class PathTallies {
   readonly #root = new Branch('/', undefined)
-  /** By 30 bits of the hash of the path. Siblings with the same bits share a row, which is rare. */
+  /**
+   * The branches, by 30 bits of their path's hash. Siblings with the same bits share a row, which
+   * is rare.
+   */
   readonly #branches = new Map<number, Branch>()
 
   get size(): number {
@@ -63,7 +72,7 @@ export class PathTallies {
     return branch.own
   }
 
-  /** The rows add up to the whole load. Call this once. */
+  /** Returns rows that add up to the whole load. Call this only once. */
   rows(seconds: number): readonly PathRates[] {
     const all = [this.#root, ...this.#branches.values()]
     const sum = new Tally()

@@ -26,21 +26,26 @@ interface Client {
   readonly isOpen: boolean
 }
 
-/** Further connections count for their address, and further addresses together. */
+/**
+ * The most connections that are tracked. Further ones count for their address, and further
+ * addresses share one row.
+ */
 export const CONNECTIONS_MAX = 4096
 const ADDRESSES_MAX = 1024
 const OTHER_ADDRESSES = 'other addresses'
 /** Viewers that ask within this time get the same answer. */
 const MEASURED_MIN_MS = 900
-/** Frame length, reply header, type and state. */
+/**
+ * The offset of the path in a notification, after the frame length, reply header, type and state.
+ */
 const EVENT_PATH_AT = 28
-/** Frame length, xid and type. */
+/** The size of a request's frame length, xid and type. */
 const REQUEST_HEAD_BYTES = 12
 
 const NOTHING: MemberTop = { seconds: 0, clients: [], paths: [] }
 
 export class Ranking {
-  /** The present period; undefined while there is no viewer. */
+  /** The counts of the current period, or undefined while no client is asking for them. */
   counts: Counts | undefined = undefined
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
@@ -89,7 +94,9 @@ export class Counts {
     this.beganMs = beganMs
   }
 
-  /** A request with the record bytes[start, end). Each part of a multi counts for its path. */
+  /**
+   * Counts a request with the record bytes[start, end). Each part of a multi counts for its path.
+   */
   request(
     client: Client,
     type: number,
@@ -118,7 +125,7 @@ export class Counts {
     }
   }
 
-  /** A notification, with its length in front. */
+  /** Counts a notification, whose frame includes the length field. */
   event(client: Client, frame: Uint8Array, length: number): void {
     const path = this.paths.of(frame, EVENT_PATH_AT + 4, intAt(frame, EVENT_PATH_AT))
     const own = this.#of(client)
@@ -128,11 +135,12 @@ export class Counts {
     own.bytes += length
   }
 
-  /** Call this once. */
+  /** Returns the ranking of the period. Call this only once. */
   top(seconds: number): MemberTop {
     const tallies: [Client | string, Tally][] = []
     for (const [client, tally] of this.#connections) {
-      // Thousands of short sessions show their origin only together.
+      // Closed connections count for their address, because thousands of short sessions reveal
+      // their origin only together.
       if (client.isOpen) tallies.push([client, tally])
       else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
     }
@@ -159,7 +167,7 @@ export class Counts {
     return tally
   }
 
-  /** `more`: space for further addresses. */
+  /** Returns the tally of an address. `more` is the room that is left for further addresses. */
   #ofAddress({ remote: { address } }: Client, more: number): Tally {
     const addresses = this.#addresses
     const key =

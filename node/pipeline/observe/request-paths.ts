@@ -55,7 +55,7 @@ function readLists(found: Mention[]): void {
   }
 }
 
-/** Reads the records that a multi can contain to their end. */
+/** Reads one of the records that a multi can contain, all the way to its end. */
 function readRecord(type: number): Mention {
   const from = reader.position
   const length = Math.max(0, reader.range())

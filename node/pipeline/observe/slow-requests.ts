@@ -26,9 +26,12 @@ export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
 }
 
 const NO_TIME: Before = { queue: 0, execution: 0 }
-/** A shorter part of the threshold is not remembered. */
+/** Times below this share of the threshold aren't remembered. */
 const NOTABLE_PART: number = 1 / 10
-/** One stall makes thousands of requests slow. Each stage has its own lines, so the cause shows. */
+/**
+ * The limit of log lines per stage. One stall makes thousands of requests slow, and a separate
+ * limit for each stage keeps the cause visible.
+ */
 export const LINES_PER_STAGE = 5
 const PERIOD_MS = 10_000
 const PATH_MAX_LENGTH = 500
@@ -37,13 +40,13 @@ const HEADER_BYTES = 8
 const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]))
 
 export class SlowRequests {
-  /** Infinite: nothing is logged. */
+  /** The threshold for a slow request. If it is infinite, nothing is logged. */
   readonly thresholdMs: number
-  /** A shorter time is no reason to call `taken`. */
+  /** Callers needn't call `taken` for a request that took less than this. */
   readonly notableMs: number
   readonly #clock: Clock
   readonly #log: Log
-  /** By the request, or by the frame of a deferred read. */
+  /** The earlier times of each request, keyed by the request or by the frame of a deferred read. */
   readonly #before = new WeakMap<object, Before>()
   #notedAtMs: number = Number.NEGATIVE_INFINITY
   #logWrite = { endedAtMs: Number.NEGATIVE_INFINITY, durationMs: 0 }
@@ -58,13 +61,13 @@ export class SlowRequests {
     this.#log = log
   }
 
-  /** A write of the transaction log has ended. */
+  /** Records the duration of a write to the transaction log. */
   logWritten(durationMs: number): void {
     if (durationMs < this.notableMs) return
     this.#logWrite = { endedAtMs: this.#clock.monotonicMs(), durationMs }
   }
 
-  /** The request is in flight, after these times in the queue and in its checks. */
+  /** Records how long a request spent in the queue and in its checks, before it went in flight. */
   taken(request: Waiting, queue: number, execution: number): void {
     if (request.waits === 'answer') return
     const isRead = request.waits === 'turn' || request.waits === 'sync'
@@ -73,8 +76,8 @@ export class SlowRequests {
   }
 
   /**
-   * A read with the record bytes[start, end) took `totalMs`, which is at least the threshold.
-   * `waited`: where it was before its execution.
+   * Logs a read, with the record bytes[start, end), whose `totalMs` has reached the threshold.
+   * `waited` says where it was before its execution.
    */
   read(
     connection: Connection,
@@ -90,13 +93,16 @@ export class SlowRequests {
     this.#write(connection, type, stages, () => ({ path: firstPath(type, bytes, start, end) }))
   }
 
-  /** False for most writes, without reading the clock. See `written`. */
+  /** A quick check that rules out most writes without reading the clock. See `written`. */
   mayBeSlow({ type, receivedAtMs }: WriteRequest | ForwardedWrite, committedMs: number): boolean {
     const mayApplyLong = type === OpCode.multi || type === OpCode.closeSession
     return committedMs >= this.notableMs || mayApplyLong || receivedAtMs <= this.#notedAtMs
   }
 
-  /** A write gets its reply in the turn that began `committedMs` after the turn that took it. */
+  /**
+   * Logs a write if it was slow. Its reply is sent in a turn that began `committedMs` after the
+   * turn that accepted it.
+   */
   written(
     connection: Connection,
     request: WriteRequest | ForwardedWrite,
@@ -157,7 +163,10 @@ interface Facts {
   readonly error?: string
 }
 
-/** The member that prepared a write keeps only its transaction, which has no path if it failed. */
+/**
+ * Describes a write for the log. The member that prepared it keeps only its transaction, which has
+ * no path if it failed.
+ */
 function factsOf(request: WriteRequest | ForwardedWrite): Facts {
   const { type, bytes } = request
   if (request.waits === 'forwarded')

@@ -16,7 +16,7 @@ export class Tally implements Rates {
     this.events += other.events
   }
 
-  /** Rounded to tenths. */
+  /** Returns the rates per second, rounded to tenths. */
   per(seconds: number): Rates {
     const rates = FIGURES.map(name => [name, Math.round((this[name] / seconds) * 10) / 10])
     return Object.fromEntries(rates) as Rates

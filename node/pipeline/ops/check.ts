@@ -11,7 +11,7 @@ import type { Requester, WriteChecks } from '../write-checks.ts'
 import { type DeleteRequest, deleteZnode } from './delete.ts'
 import type { PartOperation } from './operation.ts'
 
-/** Its record is that of a delete. */
+/** A check has the same record as a delete. */
 export const check: PartOperation<DeleteRequest> = {
   read: (reader, type) => deleteZnode.read(reader, type),
   prepare,

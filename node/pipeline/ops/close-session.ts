@@ -28,7 +28,7 @@ export const deleteEphemerals: Preparation<readonly [SessionId, most: number], M
   },
 }
 
-/** The type and two lengths in front of a path in a multi. */
+/** The size of the type and the two lengths that precede a path in a multi. */
 const PART_BYTES = 12
 
 /** Marks the session as closing, and deletes the ephemeral znodes that it owns or will own. */
@@ -45,7 +45,10 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
   return { type: OpCode.closeSession, paths: isListed ? paths : null }
 }
 
-/** False: the znode has been deleted, or belongs to another session by now. */
+/**
+ * Deletes one znode of the session. Returns false if it is already gone, or now belongs to another
+ * session.
+ */
 function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: string): boolean {
   const node = changes.lookup(path)
   if (node === undefined || fromWords(node.ownerHigh, node.ownerLow) !== sessionId) return false
@@ -57,9 +60,10 @@ function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: strin
 }
 
 /**
- * Apache's members cannot read a transaction that is longer than a request may be, neither from
- * the leader nor from a log. Without the list they delete the session's znodes themselves, with
- * the same result. A character takes up to three bytes.
+ * Whether the list of paths must be left out. Apache's members cannot read a transaction that is
+ * longer than a request may be, neither from the leader nor from a log. Without the list they
+ * delete the session's znodes themselves, with the same result. A character takes up to three
+ * bytes.
  */
 function isTooLong(paths: readonly string[], maxBytes: number): boolean {
   let length = 0

@@ -26,7 +26,7 @@ export interface CreateRequest {
   readonly znode: PathAndData
   readonly acl: readonly RawAcl[] | null
   readonly flags: number
-  /** -1 unless the record carries one. */
+  /** The TTL, or -1 if the record has none. */
   readonly ttlMs: number
 }
 
@@ -55,7 +55,7 @@ export const create: WriteOperation<CreateRequest, CreateTxn> = {
   auditTxn: txn => ({ znodeType: znodeType(txn) }),
 }
 
-/** create2, createContainer and createTTL: their reply has the Stat as well. */
+/** create2, createContainer and createTTL, whose replies include the Stat. */
 export const create2: WriteOperation<CreateRequest, CreateTxn> = {
   ...create,
   writeResult: (out, tree, { znode }, node) => {
@@ -164,8 +164,8 @@ function isContainerOrTtl(type: CreateTxn['type']): boolean {
 }
 
 /**
- * Java's `%010d`: the sign of a negative counter is one of the ten characters (client.md
- * "Sequence numbers").
+ * Formats the counter like Java's `%010d`, in which the sign of a negative counter is one of the
+ * ten characters (client.md "Sequence numbers").
  */
 function sequenceSuffix(cversion: number): string {
   if (cversion >= 0) return String(cversion).padStart(10, '0')

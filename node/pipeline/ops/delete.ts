@@ -17,7 +17,9 @@ export interface DeleteRequest {
   readonly version: number
 }
 
-/** An array, because a Set would have to hash every path. */
+/**
+ * The znodes that can't be deleted. This is an array, because a Set would have to hash every path.
+ */
 const PROTECTED = ['/', SYSTEM_PATH, QUOTA_PATH, CONFIG_PATH]
 
 export const deleteZnode: WriteOperation<DeleteRequest, DeleteTxn> = {
@@ -31,7 +33,7 @@ export const deleteZnode: WriteOperation<DeleteRequest, DeleteTxn> = {
   auditRequest: ({ path }) => ({ znode: path ?? undefined }),
 }
 
-/** Only the reaper asks for it. */
+/** Deletes an empty container or an expired TTL znode. Only the reaper requests it. */
 export const deleteContainer: Preparation<string, DeleteTxn> = {
   prepare: (checks, _requester, path) => prepareDeleteContainer(checks, path),
 }

@@ -15,7 +15,7 @@ import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
 import type { ReadHandler } from './operation.ts'
 import { writeChildren, writeValue } from './reads.ts'
 
-/** Longest reply: the frame of a request can name the same large value many times. */
+/** The size limit of a reply, because one request can name the same large value many times. */
 const REPLY_MAX_BYTES: number = 64 << 20
 const MULTI_HEADER_BYTES = 9
 
@@ -65,7 +65,7 @@ export function multiReadBytes(
   }
 }
 
-/** Returns undefined after the last part. */
+/** Reads and looks up the next part. Returns undefined after the last one. */
 function readPart(tree: DataTree, rights: Rights, reader: Reader): Part | undefined {
   const type = reader.int()
   const done = reader.boolean()

@@ -99,10 +99,13 @@ export function hasEphemeral(parts: readonly Part[]): boolean {
   )
 }
 
-/** Makes a multi fail with -5 without a transaction. */
+/** Thrown to make a multi fail with error -5, without creating a transaction. */
 export class NoTransaction extends JuteError {}
 
-/** All or nothing: after a failure the caller undoes the changes. */
+/**
+ * Prepares all parts of a multi. After a failure, the caller undoes the changes of the earlier
+ * parts.
+ */
 function prepare(
   checks: WriteChecks,
   requester: Requester,
@@ -132,13 +135,19 @@ function prepare(
   return { type: OpCode.multi, txns }
 }
 
-/** The error of a refused write, or the first error of a failed multi; undefined: it succeeded. */
+/**
+ * The error of a refused write, or the first error of a failed multi. It is undefined if the write
+ * succeeded.
+ */
 export function failureOf(body: TxnBody): ErrorTxn | undefined {
   if (body.type === OpCode.multi) return body.txns.find(isFailure)
   return body.type === OpCode.error ? body : undefined
 }
 
-/** In a multi that Apache has applied, the parts before the failure are errors with the code OK. */
+/**
+ * Whether a part really failed. In a multi that Apache has applied, the parts before the failure
+ * are errors with the code OK.
+ */
 function isFailure(part: SingleTxn): part is ErrorTxn {
   return part.type === OpCode.error && part.err !== ErrorCode.ok
 }
@@ -153,7 +162,7 @@ export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
   return { type: OpCode.multi, txns }
 }
 
-/** Code of a part's result: all creates with a Stat have that of create2. */
+/** Returns the type code of a part's result. All creates with a Stat use that of create2. */
 export function resultType(type: number): number {
   return type === OpCode.createContainer || type === OpCode.createTtl ? OpCode.create2 : type
 }
@@ -162,7 +171,10 @@ export function writeMultiHeader(out: Writer, type: number, done: boolean, err: 
   out.int(type).boolean(done).int(err)
 }
 
-/** One failed, undone or skipped operation: header and body carry the code. */
+/**
+ * Writes the result of a failed, undone or skipped operation. Both its header and its body carry
+ * the code.
+ */
 export function writeErrorResult(out: Writer, err: number): void {
   writeMultiHeader(out, OpCode.error, false, err)
   out.int(err)

@@ -1,4 +1,4 @@
-/** What the rows of `table.ts` say of an operation. */
+/** The types of the rows in `table.ts`, each of which describes one operation. */
 import type { AuditEvent, AuditOperation } from '../../../lib/base/audit.ts'
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
@@ -19,13 +19,16 @@ export type ReadHandler = (
 ) => ErrorCode
 
 export interface ReadOperation {
-  /** `sync`: a plain read on a standalone member. Elsewhere the ensemble is asked first. */
+  /**
+   * How the request is routed. A `sync` is a plain read on a standalone server, but must ask the
+   * ensemble elsewhere.
+   */
   readonly route: 'read' | 'sync'
-  /** As `cons` prints it. */
+  /** The operation's name, as `cons` prints it. */
   readonly name: string
-  /** Its cost grows with the tree or with the request. */
+  /** True if its cost grows with the tree or with the request. */
   readonly mayTakeLong: boolean
-  /** False: the reply is only a header. Events, if any, are sent before it. */
+  /** False if the reply is only a header. Any events are sent before it. */
   readonly hasBody: boolean
   readonly run: ReadHandler
 }
@@ -36,15 +39,21 @@ export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBod
   readonly route: 'write'
   readonly name: string
   readonly mayTakeLong: boolean
-  /** Reads the record behind the header. Throws JuteError. */
+  /** Reads the record after the header. Throws JuteError. */
   read(reader: Reader, type: number): Request
-  /** Writes the body of the reply, with `node` as it is after the transaction. Absent: no body. */
+  /**
+   * Writes the body of the reply, with `node` as it is after the transaction. Without this method,
+   * the reply has no body.
+   */
   writeResult?(out: Writer, tree: DataTree, txn: Body, node: number): void
-  /** Absent: no right is checked early (enableEagerACLCheck). */
+  /**
+   * Returns the permission that enableEagerACLCheck checks early. Without this method, nothing is
+   * checked early.
+   */
   neededRight?(request: Request): NeededRight | undefined
-  /** Absent: the operation is not audited. */
+  /** The operation's name in the audit log. Without it, the operation isn't audited. */
   readonly audit?: AuditOperation
-  /** What the audit log says besides, of the request and of its transaction. */
+  /** Further details for the audit log, from the request and from its transaction. */
   auditRequest?(request: Request): AuditDetails
   auditTxn?(txn: Body): AuditDetails
 }
@@ -65,7 +74,7 @@ export type PartOperation<Request = unknown> = Pick<
 
 export interface NeededRight {
   readonly path: string | null
-  /** `create` and `delete` are rights on the parent. */
+  /** The permission. `create` and `delete` are checked on the parent. */
   readonly perm: number
   /** An ACL in the request, which must be valid. */
   readonly acl?: readonly RawAcl[] | null
@@ -75,8 +84,9 @@ type AuditDetails = Pick<AuditEvent, 'znode' | 'znodeType' | 'acl'>
 
 export interface OtherOperation {
   /**
-   * `close`: the connection is closed without a reply. `unknown`: clients cannot ask for it alone;
-   * they get -6, then the connection closes.
+   * How the request is routed. With `close`, the connection is closed without a reply. With
+   * `unknown`, clients can't send the operation on its own, so they get error -6 and are
+   * disconnected.
    */
   readonly route: 'auth' | 'sasl' | 'close' | 'unknown'
   readonly name: string

@@ -26,7 +26,9 @@ import type { Connection } from '../connection.ts'
 import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
 import type { ReadHandler } from './operation.ts'
 
-/** The rest of a longer list of names is written when the client is ready for it. */
+/**
+ * How much of a list of names is written at once. The rest follows when the client is ready for it.
+ */
 const LIST_MAX_BYTES = 500_000
 
 const requested = new EncodedPath()
@@ -36,7 +38,10 @@ function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
-/** Short content is copied into the reply if the connection has room. The rest is streamed. */
+/**
+ * Whether content is copied into the reply, which it is if it is short and the connection has room.
+ * Otherwise it is streamed.
+ */
 function isCopied(output: Connection['output'], length: number): boolean {
   return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)
 }
@@ -106,8 +111,8 @@ export const exists: ReadHandler = (database, connection, reader, out) => {
 }
 
 /**
- * The znode whose value or children a request asks for; sets the watch if the request wants one.
- * Below 0: the ErrorCode of the refusal.
+ * Finds the znode whose value or children a request asks for, and sets the watch if it wants one. A
+ * negative result is the ErrorCode of a refusal.
  */
 function askedFor(
   database: Database,

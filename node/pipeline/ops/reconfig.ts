@@ -97,8 +97,7 @@ function membershipOf(
   try {
     if (request.newMembers === null) return incremental(request, committed, multiAddress)
     const wanted = parseMembership(request.newMembers, multiAddress)
-    // As Apache: unless standalone mode is enabled, it demands a participant before it counts
-    // them.
+    // Unless standalone mode is enabled, Apache demands a participant before it counts them.
     if (wanted.members.length === 0 && (!features.standaloneEnabled || wanted.groups.length > 0)) {
       return ErrorCode.marshallingError
     }
@@ -110,7 +109,10 @@ function membershipOf(
   }
 }
 
-/** Removes the leaving members, then adds or changes the joining ones; majority quorums only. */
+/**
+ * Removes the leaving members, then adds or changes the joining ones. It works only with majority
+ * quorums.
+ */
 function incremental(
   request: ReconfigRequest,
   committed: Membership,
@@ -126,7 +128,7 @@ function incremental(
   for (const text of items(request.joining)) {
     const [name = '', value, ...more] = text.split('=').map(part => part.trim())
     if (value === undefined || more.length > 0) return ErrorCode.badArguments
-    // `server.4`, or only the id, as the help of zkCli.sh writes it.
+    // Accept `server.4` as well as the bare id, which the help of zkCli.sh shows.
     const id = name.slice(name.lastIndexOf('.') + 1)
     if (!/^[+-]?\d+$/.test(id)) return ErrorCode.marshallingError
     // A joiner must say where its clients connect.

@@ -11,7 +11,7 @@ import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
-/** The version in a request is the expected one, that of a transaction the one after it. */
+/** In a request, the version is the expected one. In a transaction, it is the resulting one. */
 export const setData: WriteOperation<SetDataRecord, SetDataRecord> = {
   route: 'write',
   name: 'SETD',

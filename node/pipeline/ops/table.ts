@@ -23,7 +23,9 @@ import { setAcl } from './set-acl.ts'
 import { setData } from './set-data.ts'
 import { addWatch, checkWatches, removeWatches, setWatches, setWatches2 } from './watches.ts'
 
-/** Any other code is unknown: the client gets -6, then the connection closes. */
+/**
+ * The operations by their code. For any other code, the client gets error -6 and is disconnected.
+ */
 export const OPERATIONS: ReadonlyMap<number, Operation> = new Map<number, Operation>([
   [OpCode.create, create],
   [OpCode.create2, create2],

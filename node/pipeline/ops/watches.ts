@@ -19,7 +19,7 @@ import type { ReadHandler } from './operation.ts'
 
 const requested = new EncodedPath()
 
-/** The result is valid until the next call. */
+/** Reads a path. The result is valid only until the next call. */
 function readPath(reader: Reader): EncodedPath {
   const length = reader.range()
   if (length < 0) throw new JuteError('null path')
@@ -57,7 +57,7 @@ function add(
 
 const ALL = WatchMode.standard | WatchMode.persistent | WatchMode.recursive
 
-/** Watcher type -> its modes in the data table and in the child table. */
+/** For each watcher type, its modes in the data table and in the child table. */
 const MODES = new Map<number, { readonly data: number; readonly child: number }>([
   [WatcherType.children, { data: 0, child: WatchMode.standard }],
   [WatcherType.data, { data: WatchMode.standard, child: 0 }],
@@ -137,7 +137,10 @@ export const setWatches2: ReadHandler = (database, connection, reader) => {
   return rearm(database, connection, reader, ALL_LISTS)
 }
 
-/** Reads the whole request before it changes anything: a truncated request has no effect. */
+/**
+ * Restores watches. It reads the whole request before it changes anything, so a truncated request
+ * has no effect.
+ */
 function rearm(
   database: Database,
   connection: Connection,
@@ -163,7 +166,8 @@ function rearm(
         if (node === NOT_FOUND || connection.mayRead(tree.acl(node)))
           catchUp(connection, event, path)
       } else if (add(database, connection, path, wanted, mode, true) !== ErrorCode.ok) {
-        // Clients ignore errors of setWatches. A disconnected client tries another member.
+        // Disconnect the client so that it tries another member, because clients ignore errors of
+        // setWatches.
         connection.refuse('this member cannot restore all of its watches')
       }
     }
@@ -171,7 +175,7 @@ function rearm(
   return ErrorCode.ok
 }
 
-/** Returns false if the list or one of its paths is null. */
+/** Skips a list of paths. Returns false if the list or one of its paths is null. */
 function skipPaths(reader: Reader): boolean {
   const count = reader.int()
   for (let i = 0; i < count; i++) if (reader.range() < 0) return false

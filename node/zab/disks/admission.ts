@@ -1,7 +1,7 @@
 /**
- * What a learner does with its data when it meets its leader: it uses the data, replaces it with a
- * snapshot, or stays out and leaves it alone (consensus.md "Wrong disks"). The terms of the two
- * disks decide. Where they do not tell, one checksum and the leader's snapshot do.
+ * Decides what a learner does with its data when it meets its leader. It either uses the data,
+ * replaces it with a snapshot, or stays out and leaves it alone (consensus.md "Wrong disks"). The
+ * terms of the two disks usually decide. If they can't, a checksum and the leader's snapshot do.
  */
 
 import { unreachable } from '../../../lib/base/invariant.ts'
@@ -36,19 +36,22 @@ export class Admission {
   readonly #decision: Decision
   /** This member's disk before the synchronisation. */
   readonly #own: DiskReport
-  /** Epoch of LEADERINFO. */
+  /** The epoch that the leader announced in LEADERINFO. */
   #epoch = -1
   /** The features that both this member and the leader have. */
   #features = 0
-  /** From ANCESTRY, which Apache's leaders do not send. */
+  /** The leader's ensemble id from ANCESTRY, which Apache's leaders don't send. */
   #leaderId: bigint | undefined = undefined
   #leader: DiskReport | undefined = undefined
   #isSnapshot = false
   /** Why the data is set aside before the leader's history replaces it. */
   #setAside: string | undefined
-  /** Equal zxids do not mean equal transactions, so neither DIFF nor TRUNC can be used. */
+  /**
+   * True if equal zxids may not mean equal transactions, so that neither DIFF nor TRUNC can be
+   * used.
+   */
   #needsSnapshot = false
-  /** Only the leader's snapshot can show whether its history continues this one. */
+  /** True if only the leader's snapshot can show whether its history continues this one. */
   #isOnTrial: boolean
 
   constructor(core: Core, decision: Decision) {
@@ -62,8 +65,8 @@ export class Admission {
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
-    // The leader was elected for its data, against the order of votes. It would give way to a
-    // learner that states a newer history.
+    // The leader was elected for its data, although its vote ranks lower. It would step down for a
+    // learner that reports a newer history.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
       const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -73,7 +76,7 @@ export class Admission {
   }
 
   /**
-   * Identity of the data once it is synchronised with the leader. If the leader has none, this
+   * The ensemble id that the data will have after the synchronisation. If the leader has none, this
    * member cannot prove that its former identity is the ensemble's, so that identity is no longer
    * final. The member still keeps it as a proposal, so that the next leader need not choose anew.
    */
@@ -84,12 +87,12 @@ export class Admission {
     return this.#setAside === undefined ? proposedId(ensembleId) : NO_ID
   }
 
-  /** Only a leader that has an identity can make this member's identity final. */
+  /** Whether the leader has an ensemble id. Only such a leader can make this member's id final. */
   get hasLeaderId(): boolean {
     return (this.#leaderId ?? NO_ID) !== NO_ID
   }
 
-  /** The newest recovery of the history once it is synchronised. */
+  /** The newest recovery that the history will have after the synchronisation. */
   get recovery(): Recovery | undefined {
     return (this.#leader ?? this.#own).recovery
   }
@@ -100,10 +103,10 @@ export class Admission {
   }
 
   /**
-   * The leader's epoch is lower than one that this member promised to another leader. If the leader
-   * has a quorum, this member joins it as an observer. It then serves clients, but its acks do not
-   * count until the next epoch, because the other leader may rely on its promise. Returns whether
-   * to continue on this link.
+   * Handles a leader whose epoch is lower than one that this member promised to another leader. If
+   * the leader has a quorum, this member joins it as an observer. It then serves clients, but its
+   * acks do not count until the next epoch, because the other leader may rely on its promise.
+   * Returns whether to continue on this link.
    */
   mayObserve(epoch: number): boolean {
     const { disk, isObserver, survey } = this.#core
@@ -127,14 +130,17 @@ export class Admission {
     return false
   }
 
-  /** ANCESTRY describes the leader's history before any of it is sent. Throws JuteError. */
+  /**
+   * Handles ANCESTRY, which describes the leader's history before any of it is sent. Throws
+   * JuteError.
+   */
   onAncestry({ data, zxid }: QuorumPacket): void {
     const { ensembleId, checksum, disk: leader } = readAncestry(data ?? new Uint8Array(0))
     const own = this.#own
     this.#leaderId = ensembleId
     this.#leader = leader
     if (leader !== undefined) this.#core.survey.hear(Number(this.#decision.leader), leader)
-    // A member that asks for a snapshot has stated no end of its log.
+    // A member that asks for a snapshot hasn't told the leader where its log ends.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
     const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
     const { hasNoRecord } = this.#core.disk
@@ -175,8 +181,8 @@ export class Admission {
   }
 
   /**
-   * An Apache leader, elected by other voters than this member has committed. If reconfigs led to
-   * those voters, it holds every acknowledged change.
+   * Whether the leader is an Apache member that was elected by different voters than this member's
+   * committed ones. If reconfigs led to those voters, it holds every acknowledged change.
    */
   get #isOfOtherVoters(): boolean {
     const { members, survey } = this.#core
@@ -193,7 +199,8 @@ export class Admission {
     if (this.#isRecovered) return this.#object(DIFFERS, true)
     if (this.#isOfOtherVoters) {
       if (continues === 'behind') return this.#refuse(LACKS, false)
-      // No reconfig led to these voters, and the comparison looks only at a sample.
+      // Keep a copy of the data, because no reconfig led to these voters and the comparison only
+      // looked at a sample.
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
@@ -219,8 +226,8 @@ export class Admission {
   }
 
   /**
-   * The leader is about to replace the local history after `start`. Apache's leaders send no
-   * ANCESTRY, so only `start` can show that they lack committed transactions.
+   * Called when the leader is about to replace the local history after `start`. Apache's leaders
+   * send no ANCESTRY, so only `start` can show that they lack committed transactions.
    */
   onStart(kind: SyncKind, start: Zxid): void {
     this.#isSnapshot = kind === 'snap'
@@ -236,7 +243,10 @@ export class Admission {
     this.#setAside ??= `the leader lacks what ${what} committed up to ${hex(upTo)}`
   }
 
-  /** The leader's history has replaced the local one in memory. Adds what the disk must record. */
+  /**
+   * Adds the steps that record the new history on disk, after it has replaced the local one in
+   * memory.
+   */
   addSteps(steps: Step[]): void {
     const { history } = this.#core
     const { ensembleId, recovery } = this
@@ -249,8 +259,9 @@ export class Admission {
   }
 
   /**
-   * The local history differs from the leader's although the zxids match. A snapshot repairs that,
-   * at most once an epoch: if the digests differ again, the leader computes them in another way.
+   * Handles a local tree that differs from the leader's although the zxids match. A snapshot
+   * repairs that, at most once an epoch: if the digests differ again, the leader computes them in
+   * another way.
    */
   onWrongTree(epoch: number): void {
     // This member may be elected before it is repaired. A DIFF would then leave Apache learners
@@ -263,9 +274,9 @@ export class Admission {
   }
 
   /**
-   * The leader's history would drop acknowledged changes. Returns whether it may, because a person
-   * or an oracle has decided so. A quorum of the committed voters behind an Apache leader counts as
-   * a decision, because that leader cannot be told of one.
+   * Called when the leader's history would drop acknowledged changes. Returns true only if an
+   * administrator or an oracle has allowed that. A quorum of the committed voters behind an Apache
+   * leader counts as a decision, because `zk recover` can't be sent to such a leader.
    */
   #object(what: string, isDifferent: boolean): boolean {
     const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)

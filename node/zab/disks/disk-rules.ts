@@ -1,6 +1,6 @@
 /**
- * What wrong and lost disks change in one election (consensus.md "Wrong disks"): which members may
- * lead, which have a vote, and how long to wait for those that are away.
+ * The rules for wrong and lost disks during one election (consensus.md "Wrong disks"): which
+ * members may lead, which have a vote, and how long to wait for those that are away.
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -37,7 +37,7 @@ export class DiskRules {
     this.#confirming.clear()
   }
 
-  /** Returns what the report changes. */
+  /** Handles a member's disk report, and returns what it changes in the election. */
   onReport(from: PeerId, state: SenderState): 'nothing' | 'candidates' | 'ownVote' {
     const { me } = this.#core
     const former = this.#verdict
@@ -51,7 +51,10 @@ export class DiskRules {
     return 'nothing'
   }
 
-  /** Apache's members pass on any vote, so a member in a conflict does not stand. */
+  /**
+   * Returns this member's own vote. A member in a conflict doesn't propose itself, because Apache's
+   * members pass on any vote.
+   */
   ownVote(): Vote {
     const vote = this.#core.ownVote()
     const { disk, me } = this.#core
@@ -64,7 +67,7 @@ export class DiskRules {
     return !this.#verdict.unfit.has(Number(leader))
   }
 
-  /** Apache's members may still pass on a vote that this member has taken back. */
+  /** Whether this member has withdrawn the vote, which Apache's members may still pass on. */
   isWithdrawn({ leader }: Vote): boolean {
     return Number(leader) === this.#core.me && this.#core.disk.isRecoverySuspended
   }
@@ -73,7 +76,10 @@ export class DiskRules {
     return id === this.#core.me ? this.#core.disk.isBlank : this.#voteless.has(id)
   }
 
-  /** Records the vote of a looking member. -1: it has none (disk.md "Recovery"). */
+  /**
+   * Records the vote of a looking member. A zxid of -1 means that it has no vote (disk.md
+   * "Recovery").
+   */
   hear(from: PeerId, vote: Notification): void {
     if (vote.zxid === -1n) this.#voteless.add(from)
     else this.#voteless.delete(from)
@@ -94,8 +100,8 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member gets its vote back, because a person has chosen the sender. The
-   * sender must have entered no epoch since. Later this disk may have acknowledged and lost
+   * Returns whether this member gets its vote back, because an administrator has chosen the sender.
+   * The sender must have entered no epoch since. Later this disk may have acknowledged and lost
    * transactions that the decision does not cover.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
@@ -108,9 +114,10 @@ export class DiskRules {
   }
 
   /**
-   * The vote of a member that has lost history could help to discard committed transactions whose
-   * only other holder is away. Once every other voter was heard, no better history can appear.
-   * Returns their votes if this member gets its own back.
+   * Gives this member its vote back once every other voter has been heard. Before that, the vote of
+   * a member that has lost history could help to discard committed transactions whose only other
+   * holder is away. Afterwards, no better history can appear. Returns the other voters' votes if
+   * the vote was given back.
    */
   regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
     const { disk, members, me, history, survey } = this.#core
@@ -118,7 +125,7 @@ export class DiskRules {
       id === me || this.#voteless.has(id) || this.#overheard.has(id)
     if (history.last < 0n || !members.voters.every(isHeard)) return undefined
     const lasts = [...this.#overheard.values()].map(({ zxid }) => zxid)
-    // Acknowledged writes would be lost for certain, so a person decides.
+    // Acknowledged writes would be lost for certain, so an administrator must decide.
     const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
     if (!isDecided && disk.hasHoleBeyond(lasts)) return undefined
     disk.hearAll()
@@ -127,9 +134,9 @@ export class DiskRules {
   }
 
   /**
-   * Stays out of an established ensemble without a promise, so that the disk stays as it is. A
-   * notification may be old, so it must also show changes that this member lacks. `Admission`
-   * decides all other cases, by what the leader says then.
+   * Decides whether to stay out of an established ensemble without even promising an epoch, so that
+   * the disk remains untouched. A notification may be old, so it must also show changes that this
+   * member lacks. `Admission` decides all other cases, by what the leader says then.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
     const { options, survey } = this.#core
@@ -142,7 +149,7 @@ export class DiskRules {
     return true
   }
 
-  /** An observer may have been promoted while the voters were away. */
+  /** The observers to wait for, because one may have been promoted while the voters were away. */
   awaitedObservers(): readonly PeerId[] {
     const { history, isReporting, me, members, survey } = this.#core
     if (!isReporting || !survey.standing.isStarting || history.last <= 0n) return []
@@ -150,7 +157,7 @@ export class DiskRules {
     return members.known.members.map(({ id }) => id).filter(id => !members.isVoter(id))
   }
 
-  /** How long to wait for members that cannot be reached yet; 0: not at all. */
+  /** How long to wait for members that can't be reached yet, or 0 if there is no need to wait. */
   graceMs(voted: readonly PeerId[]): number {
     const { disk, isReporting, me, members, options, survey } = this.#core
     const hasAllVotes = members.voters.every(id => voted.includes(id))

@@ -1,6 +1,7 @@
 /**
  * Finds members that serve under another leader (consensus.md "Two ensembles"). Members that have a
- * leader send no votes, so two ensembles would not meet by themselves. A watch lasts for one role.
+ * leader send no votes, so two ensembles would not meet by themselves. Each role creates its own
+ * instance.
  */
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -8,12 +9,15 @@ import type { Core } from '../core.ts'
 import { splitText } from './disk-text.ts'
 import { isForeign } from './ensemble-id.ts'
 
-/** These count half ticks. */
+/** These intervals are measured in half ticks. */
 const ASK_EVERY = 4
 const FORGET_AFTER = 4 * ASK_EVERY
 const WARN_EVERY = 15 * ASK_EVERY
 
-/** Apache answers only a member that looks for a leader. This vote counts in no election. */
+/**
+ * The vote with which we ask a member for its leader, because Apache only answers members that are
+ * looking. It doesn't count in any election.
+ */
 const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
 
 /** Whether the sender only asks for the leader. It has one itself, and names it next. */
@@ -21,12 +25,12 @@ export function isQuestion({ leader, round }: Notification): boolean {
   return leader === QUESTION.leader && round === QUESTION.round
 }
 
-/** A member that names another leader. Times count half ticks. */
+/** A member that names another leader. Times are in half ticks. */
 interface Sighting {
   readonly leader: PeerId
   readonly firstAt: number
   readonly lastAt: number
-  /** It has done so for longer than a change of leader explains. */
+  /** True if it has done so for longer than a change of leader could explain. */
   readonly isRival: boolean
 }
 
@@ -34,7 +38,10 @@ export class SplitWatch {
   readonly #core: Core
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
-  /** Members that have looked for a leader since the last question. They ask by themselves. */
+  /**
+   * Members that have looked for a leader since the last question. They needn't be asked, because
+   * they send their own votes.
+   */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
   #askedAt = 0
@@ -44,13 +51,13 @@ export class SplitWatch {
     this.#leader = leader
   }
 
-  /** The members of the other ensemble, ascending. */
+  /** The members of the other ensemble, sorted by id. */
   get rivals(): readonly PeerId[] {
     const ids = [...this.#sightings].filter(([, { isRival }]) => isRival).map(([id]) => id)
     return ids.sort((a, b) => a - b)
   }
 
-  /** For the administrator; undefined: no other ensemble is known. */
+  /** A description for the administrator, or undefined if no other ensemble is known. */
   get text(): string | undefined {
     if (this.#sightings.size === 0) return undefined
     const { rivals } = this
@@ -58,13 +65,16 @@ export class SplitWatch {
     return other === undefined ? undefined : splitText(this.#leader, other, rivals, this.areApache)
   }
 
-  /** There are rivals, and none of them would take a decision. */
+  /**
+   * Whether there is another ensemble that consists only of Apache members, which can't receive `zk
+   * recover`.
+   */
   get areApache(): boolean {
     const { rivals } = this
     return rivals.length > 0 && rivals.every(id => !this.#core.survey.reports.has(id))
   }
 
-  /** Call this only while this member serves. */
+  /** Handles another member's vote. Call this only while this member serves. */
   hear(from: PeerId, vote: Notification): void {
     if (!this.#core.members.isListed(from)) return
     if (vote.state === SenderState.looking) {
@@ -89,8 +99,8 @@ export class SplitWatch {
   }
 
   /**
-   * Asks members for their leader, and returns them. They must get the real vote of this member
-   * next. `learners`: the members that this member serves.
+   * Asks other members for their leader, and returns the ids of those asked. They must be sent this
+   * member's real vote next. `learners` are the members that this member serves.
    */
   onHalfTick(learners: readonly PeerId[]): readonly PeerId[] {
     const { me, members } = this.#core
@@ -112,7 +122,10 @@ export class SplitWatch {
     return to
   }
 
-  /** A master tells its observer the epoch, but not the leader, which may have changed. */
+  /**
+   * Whether an observer's vote belongs to this ensemble after all. An observer master tells its
+   * observers the epoch, but not the leader, which may have changed.
+   */
   #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
     const { disk, isObserver, options } = this.#core
     if (!options.hasObserverMasters || isForeign(ensembleId, disk.ensembleId)) return false
@@ -121,7 +134,10 @@ export class SplitWatch {
     )
   }
 
-  /** A member of this ensemble may name a former leader until its limits have passed. */
+  /**
+   * How long a member may name another leader before it counts as a rival. A member of this
+   * ensemble may name a former leader until its timeouts have passed.
+   */
   #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
     const { disk, options, otherVoters } = this.#core
     const isOfOtherHistory =
