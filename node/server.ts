@@ -403,6 +403,7 @@ export class Server {
         historyMostBytes: bufferBytes,
       },
       state: stateOf(member),
+      mayHandOver: quorum.leader.autoHandOver,
       freshId: () => freshId(random),
       committed: quorum.membership,
       lastSeen: quorum.lastSeen ?? quorum.membership,
@@ -474,6 +475,7 @@ export class Server {
       onWrite: (durationMs, waitedMs, entries) => {
         countWrite(this.metrics, durationMs, waitedMs, entries)
         this.pipeline.slowRequests.logWritten(durationMs)
+        this.ensemble?.delayWatch.measurements.onLogWritten(durationMs)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
         this.pipeline.stats.fsyncThresholdExceedCount++
         log.warn('slow write of the transaction log', { durationMs: Math.round(durationMs) })

@@ -17,6 +17,7 @@ const PURE_NODE = [
   'node/admin',
   'node/config',
   'node/links',
+  'node/delays',
   'node/member',
 ]
 
@@ -36,6 +37,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'node/auth': ['lib/base', 'lib/wire', 'lib/kerberos'],
   'node/config': ['lib/base', 'lib/wire', 'lib/kerberos'],
   'node/links': ['lib/base', 'lib/wire', 'node/config'],
+  'node/delays': ['lib/base', 'lib/wire'],
   'node/storage': ['lib/base', 'lib/wire', 'node/config', 'node/tree'],
   'node/pipeline': [
     'lib/base',
@@ -58,6 +60,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'node/sessions',
     'node/auth',
     'node/pipeline',
+    'node/delays',
   ],
   'node/admin': ['lib/base', 'lib/wire', ...PURE_NODE.filter(layer => layer !== 'node/admin')],
   'node/server.ts': ['lib/base', 'lib/wire', 'lib/kerberos', ...PURE_NODE],

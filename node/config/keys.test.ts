@@ -121,6 +121,7 @@ const OWN: ReadonlySet<string> = new Set([
   'session.lockGuarantee',
   'leader.sparesFollowers',
   'leader.timeoutMs',
+  'leader.autoHandOver',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',
   'ssl.quorum.allowWeakCertificates',

@@ -152,11 +152,28 @@ export class ElectionLinks {
     peer.waiting = content
     this.#sendWaiting(peer)
     this.#checkAddress(to, peer, peer.socket)
+    this.#replaceIfSilent(to, peer)
+  }
+
+  /** Sends a frame that may be dropped, and that never takes the place of a vote. */
+  tell(to: PeerId, content: Uint8Array): void {
+    const peer = this.#peers.get(to)
+    if (this.#isStopped || peer?.socket === undefined) return
+    if (!peer.socket.isFull) this.#write(peer, peer.socket, content)
+    this.#replaceIfSilent(to, peer, 'quietly')
+  }
+
+  /** Opens the connection if there is none. A failure isn't logged. */
+  keepOpen(to: PeerId): void {
+    if (this.#peers.get(to)?.socket === undefined) this.#open(to, [], 'quietly')
+  }
+
+  #replaceIfSilent(id: PeerId, peer: PeerLink, how?: 'quietly'): void {
     const nowMs = this.#options.clock.monotonicMs()
     const isSilent = nowMs - peer.unansweredSinceMs >= (this.#options.silentMs ?? SILENT_MS)
     if (peer.unanswered <= UNANSWERED_MAX || !isSilent) return
     peer.unansweredSinceMs = nowMs
-    this.#open(to)
+    this.#open(id, [], how)
   }
 
   /**
@@ -209,7 +226,7 @@ export class ElectionLinks {
    * Calls a member at its listed addresses, and first at `named`, which it has just sent. That is
    * not stored, because any client could send it.
    */
-  #open(id: PeerId, named: Addresses = []): void {
+  #open(id: PeerId, named: Addresses = [], how?: 'quietly'): void {
     const listed = [this.#listed(id) ?? [], this.#listed(id, this.#lastSeen()) ?? []]
     const candidates = distinctAddresses([named, ...listed])
     if (candidates.length === 0 || this.#isStopped) return
@@ -231,7 +248,7 @@ export class ElectionLinks {
       },
       onFailed: error => {
         peer.attempt = undefined
-        this.#warnUnreachable(id, peer, candidates, error)
+        if (how !== 'quietly') this.#warnUnreachable(id, peer, candidates, error)
         // The old connection, which was to be replaced, may still work.
         if (peer.socket === undefined) this.#events?.onPeerDown(id)
       },
@@ -396,8 +413,12 @@ export class ElectionLinks {
     const { socket, waiting } = peer
     if (socket === undefined || waiting === undefined || socket.isFull) return
     peer.waiting = undefined
+    this.#write(peer, socket, waiting)
+  }
+
+  #write(peer: PeerLink, socket: Connection, content: Uint8Array): void {
     if (++peer.unanswered === 2) peer.unansweredSinceMs = this.#options.clock.monotonicMs()
-    socket.write(new Writer(4 + waiting.length).buffer(waiting).written())
+    socket.write(new Writer(4 + content.length).buffer(content).written())
   }
 }
 

@@ -1,5 +1,6 @@
 /** What `Ensemble` shares with the classes that produce its inputs and execute its effects. */
 import type { PeerId } from '../../lib/wire/ids.ts'
+import type { Measurements } from '../delays/measurements.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { Input, LinkId } from '../zab/inputs.ts'
 import { Peer } from '../zab/peer.ts'
@@ -16,6 +17,7 @@ export interface EnsembleParts {
   readonly disk: DiskTasks
   readonly clients: ClientService
   readonly leases: Leases
+  readonly measurements: Measurements
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
   /** Consensus takes it at once, or after the step whose effects are being executed. */

@@ -42,6 +42,7 @@ function leader(
     listen: NOTHING,
     reconfigure: NOTHING,
     notify: NOTHING,
+    answerChecks: NOTHING,
     flush: (isUrgent: boolean) => left.push(isUrgent ? 'to members' : 'to members, soon'),
   }
   const membership = parseMembership('server.1=127.0.0.1:1:2:participant', true)
@@ -63,6 +64,7 @@ function leader(
     onFatal: error => assert.fail(error),
     isLowOnSpace: () => false,
     onSnapshotTurn: NOTHING,
+    mayHandOver: true,
     ...options,
   })
   const disk = {

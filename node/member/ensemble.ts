@@ -24,6 +24,7 @@ import { Peer, type PeerDescription } from '../zab/peer.ts'
 import { isQuorum, quorumRule } from '../zab/quorum.ts'
 import { AdminOperations } from './admin-operations.ts'
 import { ClientService, type ServiceEvents } from './client-service.ts'
+import { DelayWatch } from './delay-watch.ts'
 import type { Ack, DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { type EffectOptions, EffectRunner } from './effect-runner.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'
@@ -45,12 +46,15 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** A disk operation failed: the member must stop. */
   readonly onFatal: (error: StorageError) => void
   readonly treeLimits?: TreeLimitStore
+  /** `leader.autoHandOver`. */
+  readonly mayHandOver: boolean
   /** This member may write the snapshot for which it has asked `shared`. */
   readonly onSnapshotTurn: () => void
 }
 
 export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   readonly shared: SharedResources
+  readonly delayWatch: DelayWatch
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
   readonly #inputs = new InputQueue()
@@ -93,6 +97,12 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       limits: new VoterLimits(options.treeLimits),
       onTurn: options.onSnapshotTurn,
     })
+    this.delayWatch = new DelayWatch({
+      ...options,
+      me: zab.me,
+      peer: this.#peer,
+      handOver: (to, extraWaitMs) => this.#input({ on: 'handOver', to, extraWaitMs }),
+    })
   }
 
   /**
@@ -109,6 +119,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       disk,
       clients: this.#clients,
       leases: this.#leases,
+      measurements: this.delayWatch.measurements,
       shared: this.shared,
       metrics: this.#metrics,
       input: input => this.#input(input),
@@ -118,7 +129,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     const { clock, freshId, log } = this.#options
     this.#networkInputs = new NetworkInputs(parts, log)
     this.#effects = new EffectRunner(parts, this.#options, {
-      onRoleChange: () => this.#networkInputs.onRoleChange(),
+      onRoleChange: () => {
+        this.#networkInputs.onRoleChange()
+        this.delayWatch.onRoleChange()
+      },
       onRecovered: () => this.#admin.recovered(),
     })
     const configWritten = (): Promise<void> => this.#effects.configWritten
@@ -141,6 +155,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       () => this.#peer.describe().lastSeenConfig,
     )
     this.#input({ on: 'start' })
+    this.delayWatch.start()
   }
 
   describe(): PeerDescription {
@@ -197,7 +212,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   /** Hands over the leadership; false when this member does not lead. */
   handOver(to: PeerId | undefined): boolean {
     if (!this.#peer.canPropose) return false
-    this.#input({ on: 'handOver', to })
+    this.#input({ on: 'handOver', to, avoided: this.delayWatch.poorSuccessors })
     return true
   }
 
@@ -224,6 +239,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#leases.handBack()
     this.#options.network.flush(true)
     this.#effects.stop()
+    this.delayWatch.stop()
     this.#clients.stop()
     await this.#options.network.stop()
     await this.#disk.stop()

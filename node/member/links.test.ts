@@ -65,6 +65,9 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
       sent.set(link, [...(sent.get(link) ?? []), ...packets]),
     traffic: () => ({ queuedBytes: 77 }),
     notify: NOTHING,
+    tell: NOTHING,
+    keepOpen: NOTHING,
+    answerChecks: NOTHING,
     flush: NOTHING,
     stop: mock.fn(),
   }
@@ -106,6 +109,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     onLooking: NOTHING,
     onFatal: NOTHING,
     onSnapshotTurn: NOTHING,
+    mayHandOver: true,
   })
   const member = new TestMember({ serverId: 1, ports: { ensemble: shell } })
   Object.assign(member.log, { propose: shell.propose.bind(shell), flush: shell.flush.bind(shell) })

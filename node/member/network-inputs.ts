@@ -1,5 +1,6 @@
 /** Turns the events of election and quorum links into inputs of consensus. */
 import type { Log } from '../../lib/base/ports.ts'
+import { readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
 import { type PingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
@@ -31,17 +32,25 @@ export class NetworkInputs implements NetworkEvents {
 
   onNotification(from: PeerId, content: Uint8Array): void {
     const notification = readNotification(content)
-    if (notification === undefined) return
+    const { measurements, pipeline } = this.#parts
+    if (notification === undefined) {
+      const frame = readDelayFrame(content)
+      if (frame !== undefined) measurements.onFrame(from, frame, pipeline.ports.clock.monotonicMs())
+      return
+    }
+    measurements.onVote(from, notification.stance !== undefined)
     this.#parts.leases.onVote(from)
     this.#parts.input({ on: 'vote', from, notification })
   }
 
   onPeerUp(peer: PeerId): void {
+    this.#parts.measurements.onPeerUp(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerUp', peer })
   }
 
   onPeerDown(peer: PeerId): void {
+    this.#parts.measurements.onPeerDown(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerDown', peer })
   }

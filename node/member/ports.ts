@@ -2,6 +2,7 @@
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { DelayNetwork } from '../delays/measurements.ts'
 import type { TreeWriter } from '../storage/tree-stream.ts'
 import type { Database } from '../tree/database.ts'
 import type { Call } from '../zab/effects.ts'
@@ -65,7 +66,7 @@ export interface NetworkMemory {
   readonly isLogBehind: () => boolean
 }
 
-export interface Network {
+export interface Network extends DelayNetwork {
   /**
    * Binds the election port; events follow from now on. Rejects when the port cannot be bound.
    * `lastSeen` returns the configuration last seen: members are also called at the addresses that

@@ -39,7 +39,7 @@ function successor({
     if (!silent.includes(id)) handle.pingAnswered(!full.includes(id))
     return [id, handle]
   })
-  const handOver = new HandOver(core, new Map(handles), to, 1)
+  const handOver = new HandOver(core, new Map(handles), { to }, 1)
   if (isOverdue === true) handOver.onAlarm()
   handOver.tryFinish()
   return core.takeDeparture()?.next

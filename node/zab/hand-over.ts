@@ -10,7 +10,7 @@
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
 import { type Core, packet } from './core.ts'
-import { AlarmName } from './inputs.ts'
+import { AlarmName, type HandOverRequest } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
 /** How long the leader waits for the successor that it prefers. */
@@ -26,20 +26,26 @@ export class HandOver {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #round: number
+  readonly #avoided: readonly PeerId[]
+  readonly #waitMs: number
+  readonly #isSlow: boolean
   #isOverdue = false
 
   /** `round`: the round of pings that began with the request. */
   constructor(
     core: Core,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
-    to: PeerId | undefined,
+    { avoided = [], extraWaitMs, to }: HandOverRequest,
     round: number,
   ) {
     this.#core = core
     this.#handles = handles
     this.to = to
     this.#round = round
-    core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: SUCCESSOR_WAIT_MS })
+    this.#avoided = avoided
+    this.#waitMs = SUCCESSOR_WAIT_MS + (extraWaitMs ?? 0)
+    this.#isSlow = extraWaitMs !== undefined
+    core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
   /** Whether the leader has no answer left to wait for, and may stop proposing. */
@@ -51,7 +57,7 @@ export class HandOver {
   /** A requested successor may be far away, and needs another round trip for the last proposals. */
   onLastProposal(): void {
     if (this.to === undefined) return
-    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: SUCCESSOR_WAIT_MS })
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
   /** From now on only voters that can lead at once are candidates. */
@@ -65,6 +71,7 @@ export class HandOver {
     const { history } = core
     if (history.undelivered > 0) return
     const candidates = this.#candidates()
+    if (this.#isSlow && !core.failedLeaders.has(core.me)) core.failedLeaders.add(core.me)
     if (candidates.length === 0) {
       core.voting.resign()
       core.leave('hands over by an election')
@@ -88,7 +95,9 @@ export class HandOver {
       .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
     // A member without disk space would refuse writes, or hand over again.
     const withSpace = all.filter(handle => handle.hasSpace)
-    return withSpace.length > 0 ? withSpace : all
+    const able = withSpace.length > 0 ? withSpace : all
+    const fast = able.filter(({ id }) => !this.#avoided.includes(id))
+    return fast.length > 0 ? fast : able
   }
 
   #isReady(handle: LearnerHandle): boolean {

@@ -85,6 +85,18 @@ export interface RecoveryOrder {
   readonly id: bigint
 }
 
+export interface HandOverRequest {
+  /** Undefined: any synchronised voter. */
+  readonly to: PeerId | undefined
+  /** Voters that succeed only if no other voter can. */
+  readonly avoided?: readonly PeerId[]
+  /**
+   * Set if the leader hands over because it is slow. The successor gets this much more time for its
+   * answers, and if an election follows after all, the leader lets the others go first.
+   */
+  readonly extraWaitMs?: number
+}
+
 export const AlarmName = {
   notify: 'notify',
   /** An observer that lost its leader begins to look for one. */
@@ -172,7 +184,7 @@ export type Input =
    */
   | { readonly on: 'sync'; readonly token: number; readonly link: LinkId | undefined }
   /** Leader: hand over the leadership, to `to` or to any synchronised voter. */
-  | { readonly on: 'handOver'; readonly to: PeerId | undefined }
+  | ({ readonly on: 'handOver' } & HandOverRequest)
 
 /** The inputs that `Peer` passes to the current role. It handles the others itself. */
 export type RoleInput = Exclude<

@@ -23,7 +23,7 @@ import type { Step } from './effects.ts'
 import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
 import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
-import { AlarmName, type LinkId, type RoleInput } from './inputs.ts'
+import { AlarmName, type HandOverRequest, type LinkId, type RoleInput } from './inputs.ts'
 import { follows, type LeaderPhase } from './leader-phase.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { Leadership } from './leadership.ts'
@@ -181,7 +181,7 @@ export class Leader {
         this.#leadership.consult()
         return
       case 'handOver':
-        this.#onHandOver(input.to)
+        this.#onHandOver(input)
         return
       case 'connected':
         this.#core.emit({ do: 'close', link: input.link, reason: 'this member leads' })
@@ -511,10 +511,10 @@ export class Leader {
     this.#heartbeat.planNext()
   }
 
-  #onHandOver(to: PeerId | undefined): void {
+  #onHandOver(request: HandOverRequest): void {
     if (this.#phase !== 'established') return
     const round = this.#syncs.beginRound(this.lastProposed)
-    this.#handOver = new HandOver(this.#core, this.#handles, to, round)
+    this.#handOver = new HandOver(this.#core, this.#handles, request, round)
     this.#tryHandOver()
   }
 

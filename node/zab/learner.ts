@@ -347,7 +347,8 @@ export class Learner {
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
     if (name === AlarmName.handOver && this.#phase === 'connecting') {
-      this.#giveUp(`leader ${this.leader} shows no sign of life (connecting)`)
+      // It may just not know yet that it was appointed, so it hasn't failed.
+      this.#core.leave(`leader ${this.leader} shows no sign of life (connecting)`)
     }
     if (name === AlarmName.watch && this.#watch.onAlarm()) this.#depose()
     if (name === AlarmName.catchUp) {

@@ -86,6 +86,12 @@ class LeaderKeys {
    */
   timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
   /**
+   * Whether a leader hands over by itself when writes would be clearly faster under another voter,
+   * because its own links are slow or lossy, or its process keeps pausing. It never does while a
+   * voter runs Apache or a release before 0.5. Specific to zkcluster.
+   */
+  autoHandOver: Key<boolean> = both('leader.autoHandOver', booleanValue(true))
+  /**
    * How long a newly elected leader waits for a quorum of followers before it gives up, if other
    * voters are still looking for a leader. With -1, it waits one or two ticks at first, and longer
    * after each failed attempt.

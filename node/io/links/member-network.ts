@@ -75,6 +75,14 @@ export class MemberNetwork extends QuorumLinks implements Network {
     this.#election.notify(to, content)
   }
 
+  tell(to: PeerId, content: Uint8Array): void {
+    this.#election.tell(to, content)
+  }
+
+  keepOpen(to: PeerId): void {
+    this.#election.keepOpen(to)
+  }
+
   /** For the test whether old members reach this one. */
   get election(): Pick<ElectionPort, 'askToCall' | 'callers'> {
     return this.#election

@@ -75,6 +75,8 @@ export class QuorumLinks {
   #events: NetworkEvents | undefined = undefined
   #ports: MovingPorts | undefined = undefined
   #listening: LinkPort | undefined = undefined
+  /** The quorum port, while it is open only for other members' tests. */
+  #checkedPorts: MovingPorts | undefined = undefined
   #nextLink = 1
 
   constructor(options: QuorumLinksOptions, membership: Membership) {
@@ -142,6 +144,25 @@ export class QuorumLinks {
     this.#ports?.stopAccepting()
     this.#ports = port === undefined ? undefined : this.#makePorts(port)
     this.#follow()
+  }
+
+  answerChecks(isOn: boolean): void {
+    if (isOn === (this.#checkedPorts !== undefined)) return
+    this.#checkedPorts?.stopAccepting()
+    this.#checkedPorts = isOn ? this.#portsFor('quorum', socket => socket.destroy()) : undefined
+    this.#follow()
+  }
+
+  checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
+    dial(this.#options, {
+      candidates: [this.#addresses(to, 'quorum')],
+      transport: socketTransport(PLAINTEXT),
+      onConnected: socket => {
+        socket.destroy()
+        done(true)
+      },
+      onFailed: () => done(false),
+    })
   }
 
   connect({ to, attempt, port, isProof }: Call): void {
@@ -281,6 +302,10 @@ export class QuorumLinks {
       const link = this.#adopt(socket, undefined)
       this.#events?.onAccepted(link.id)
     })
+    return this.#portsFor(name, receive)
+  }
+
+  #portsFor(name: LinkPort, receive: (socket: Socket) => void): MovingPorts {
     const open = (at: HostPort): Promise<Listening> => listenForLinks(at, receive)
     return new MovingPorts({ name, open, retryMs: BIND_RETRY_MS, log: this.#options.log })
   }
@@ -290,9 +315,13 @@ export class QuorumLinks {
    * Existing links stay.
    */
   #follow(): void {
-    if (this.#listening === undefined) return
-    const own = this.#addresses(this.#options.me, this.#listening)
-    if (own.length > 0) this.#ports?.follow(listenAddresses(own, this.#options.listenOnAllIps))
+    const { listenOnAllIps, me } = this.#options
+    const follow = (ports: MovingPorts | undefined, name: LinkPort): void => {
+      const own = this.#addresses(me, name)
+      if (own.length > 0) ports?.follow(listenAddresses(own, listenOnAllIps))
+    }
+    if (this.#listening !== undefined) follow(this.#ports, this.#listening)
+    follow(this.#checkedPorts, 'quorum')
   }
 
   #adopt(socket: Socket, newDatabase: (() => Database) | undefined): Link {

@@ -100,6 +100,7 @@ export class SimulatedNetwork implements Network, Endpoint {
   readonly #unflushed = new Set<LinkId>()
   #events: NetworkEvents | undefined = undefined
   #listening: LinkPort | undefined = undefined
+  #answersChecks = false
 
   constructor(
     owner: Owner,
@@ -158,6 +159,31 @@ export class SimulatedNetwork implements Network, Endpoint {
     const vote = this.#isApache ? plainVote(content) : content.slice()
     this.#lastVotes.set(to, vote)
     this.#election.notify(to, vote)
+  }
+
+  tell(to: PeerId, content: Uint8Array): void {
+    if (!this.#isApache) this.#election.tell(to, content.slice())
+  }
+
+  keepOpen(to: PeerId): void {
+    if (!this.#isApache) this.#election.keepOpen(to)
+  }
+
+  answerChecks(isOn: boolean): void {
+    this.#answersChecks = isOn && !this.#isApache
+  }
+
+  checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
+    const { addresses = [] } = memberOf(this.#membership, to) ?? {}
+    dial(this.#dialer, {
+      candidates: [addresses.map(({ host, quorumPort }) => ({ host, port: quorumPort }))],
+      transport: this.#sockets.probe,
+      onConnected: socket => {
+        socket.destroy()
+        done(true)
+      },
+      onFailed: () => done(false),
+    })
   }
 
   connect({ to, attempt, port, isProof }: Call): void {
@@ -260,10 +286,18 @@ export class SimulatedNetwork implements Network, Endpoint {
   // ---------------------------------------------------------------------------------- Endpoint
 
   isListening(port: Port): boolean {
-    return port === 'election' || this.#listening === port
+    return port === 'election' || this.#listening === port || this.#isChecked(port)
+  }
+
+  #isChecked(port: Port): boolean {
+    return port === 'quorum' && this.#answersChecks
   }
 
   accept(port: Port, tcp: TcpSocket): void {
+    if (this.#isChecked(port)) {
+      tcp.close()
+      return
+    }
     this.#sockets.accept(tcp, socket => {
       if (port === 'election') this.#election.accept(socket)
       else this.#events?.onAccepted(this.#open(socket))

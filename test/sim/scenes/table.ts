@@ -20,6 +20,7 @@ import { PLANNED_STOPS } from './planned-stops.ts'
 import { RECONFIGS } from './reconfigs.ts'
 import { relay } from './relay.ts'
 import type { Scene } from './scene.ts'
+import { SLOW_MEMBERS } from './slow-members.ts'
 import { TWO_ENSEMBLES } from './two-ensembles.ts'
 import { unawareLeader } from './unaware-leader.ts'
 import { unprovenTail } from './unproven-tail.ts'
@@ -40,6 +41,7 @@ export const SCENES: readonly Scene[] = [
   ...LEASES,
   ...DEPARTURES,
   ...PLANNED_STOPS,
+  ...SLOW_MEMBERS,
   ...DISKS,
   ...IN_FLIGHT,
   ...JOINING,

@@ -1,0 +1,87 @@
+/**
+ * The pings by which zkcluster members measure their links, on the election connections (quorum.md
+ * "Delay frames"). Every ping and every answer also carries what its sender has measured.
+ */
+import type { PeerId } from './ids.ts'
+import { JuteError, Reader } from './reader.ts'
+import { Writer } from './writer.ts'
+
+/** Stands where a notification has its state. Members skip a notification with an unknown state. */
+const MARK = 0x7a6b_6466
+
+/** One link, as the member at one end has measured it in the last few seconds. */
+export interface LinkReport {
+  readonly to: PeerId
+  /** The shortest round trip of the last minute, which is the distance. */
+  readonly leastMs: number
+  /** The mean round trip. It includes retransmissions, and the time that both processes wait. */
+  readonly meanMs: number
+  /** The other member has been silent for so long that it may be down. */
+  readonly isSilent: boolean
+  /** The other member's quorum port has repeatedly accepted no connection from this one. */
+  readonly isPortClosed: boolean
+}
+
+export interface DelayReport {
+  /** How late the sender's timers are on average. */
+  readonly cpuMs: number
+  /** The mean duration of a write of its transaction log. */
+  readonly diskMs: number
+  /** It follows a leader, and accepts test connections on its quorum port. */
+  readonly answersChecks: boolean
+  /** It has recently handed over the leadership because it was slow. */
+  readonly hasYielded: boolean
+  readonly links: readonly LinkReport[]
+}
+
+export interface DelayFrame {
+  readonly isAnswer: boolean
+  /** The number of the ping, which its answer repeats. */
+  readonly sequence: number
+  readonly report: DelayReport
+}
+
+export function encodeDelayFrame({ isAnswer, report, sequence }: DelayFrame): Uint8Array {
+  const writer = new Writer(64).int(MARK).boolean(isAnswer).int(sequence)
+  writer.int(microseconds(report.cpuMs)).int(microseconds(report.diskMs))
+  writer.boolean(report.answersChecks).boolean(report.hasYielded).int(report.links.length)
+  for (const link of report.links) {
+    writer.int(link.to).int(microseconds(link.leastMs)).int(microseconds(link.meanMs))
+    writer.boolean(link.isSilent).boolean(link.isPortClosed)
+  }
+  return writer.written()
+}
+
+/** Undefined if the content is anything else. Later versions may append fields. Never throws. */
+export function readDelayFrame(content: Uint8Array): DelayFrame | undefined {
+  const reader = new Reader(content)
+  const ms = (): number => Math.max(0, reader.int()) / 1000
+  const link = (): LinkReport => ({
+    to: reader.int(),
+    leastMs: ms(),
+    meanMs: ms(),
+    isSilent: reader.boolean(),
+    isPortClosed: reader.boolean(),
+  })
+  try {
+    if (reader.int() !== MARK) return undefined
+    return {
+      isAnswer: reader.boolean(),
+      sequence: reader.int(),
+      report: {
+        cpuMs: ms(),
+        diskMs: ms(),
+        answersChecks: reader.boolean(),
+        hasYielded: reader.boolean(),
+        links: reader.vector(link) ?? [],
+      },
+    }
+  } catch (error) {
+    if (error instanceof JuteError) return undefined
+    throw error
+  }
+}
+
+function microseconds(ms: number): number {
+  return Math.min(Math.round(ms * 1000), 0x7fff_ffff)
+}

@@ -1,0 +1,64 @@
+import { deepEqual, equal } from 'node:assert/strict'
+import { test } from 'node:test'
+import { type DelayReport, encodeDelayFrame, readDelayFrame } from '../../lib/wire/delay-frame.ts'
+import { readNotification } from '../../lib/wire/notification.ts'
+import { type Reports, writeMsUnder } from './estimate.ts'
+import { findingsOf } from './findings.ts'
+
+const VOTERS = [1, 2, 3]
+
+/** `links` has the least and the mean round trip of a pair such as `12`. Others take 1 ms. */
+function reportsOf(
+  links: Record<string, readonly [number, number]>,
+  members: Record<number, Partial<DelayReport>> = {},
+): Reports {
+  const reportOf = (id: number): DelayReport => ({
+    cpuMs: 0,
+    diskMs: 2,
+    answersChecks: true,
+    hasYielded: false,
+    links: VOTERS.filter(to => to !== id).map(to => {
+      const [leastMs, meanMs] = links[`${Math.min(id, to)}${Math.max(id, to)}`] ?? [1, 1]
+      return { to, leastMs, meanMs, isSilent: false, isPortClosed: false }
+    }),
+    ...members[id],
+  })
+  return new Map(VOTERS.map(id => [id, reportOf(id)]))
+}
+
+function estimates(reports: Reports): readonly number[] {
+  return VOTERS.map(id => writeMsUnder(id, reports, has => VOTERS.filter(has).length > 1))
+}
+
+function named(reports: Reports): readonly string[] {
+  return findingsOf(reports, VOTERS).map(
+    ({ kind, member, others }) => `${kind} ${member} ${others.join()}`,
+  )
+}
+
+test('a write takes as long as the fastest quorum of its leader', () => {
+  deepEqual(estimates(reportsOf({})), [3, 3, 3])
+  deepEqual(estimates(reportsOf({ 13: [100, 100], 23: [100, 100] })), [3, 3, 102])
+  deepEqual(estimates(reportsOf({}, { 3: { diskMs: 500 } })), [3, 3, 3])
+  deepEqual(estimates(reportsOf({}, { 3: { cpuMs: 900 } })), [3, 3, 903])
+})
+
+test('a busy leader is no slower than another one would be, and is not named', () => {
+  const busy = reportsOf({ 13: [1, 150], 23: [1, 150] }, { 3: { cpuMs: 90 } })
+  deepEqual([estimates(busy), named(busy)], [[2, 2, 3], []])
+})
+
+test('a finding names the member if all its links are slow, and otherwise the link', () => {
+  deepEqual(named(reportsOf({ 13: [1, 700], 23: [1, 400] })), ['network 3 1,2'])
+  deepEqual(named(reportsOf({ 13: [1, 700] })), ['link 1 3'])
+  deepEqual(named(reportsOf({ 13: [1, 2500], 23: [1, 2500] }, { 3: { cpuMs: 900 } })), ['cpu 3 '])
+  deepEqual(named(reportsOf({ 13: [280, 290], 23: [280, 290] })), [])
+})
+
+test('a delay frame is read back, and an earlier version skips it', () => {
+  const frame = { isAnswer: true, sequence: 7, report: reportsOf({ 12: [0.25, 3] }).get(1)! }
+  const bytes = encodeDelayFrame(frame)
+  deepEqual(readDelayFrame(bytes), frame)
+  equal(readNotification(bytes), undefined)
+  equal(readDelayFrame(bytes.subarray(0, bytes.length - 1)), undefined)
+})

@@ -1,0 +1,91 @@
+/**
+ * Estimates how long a write would take under each possible leader (decision 20). The choice of a
+ * successor, the automatic hand-over and the findings for administrators all use these functions.
+ */
+import type { DelayReport, LinkReport } from '../../lib/wire/delay-frame.ts'
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { meanOf } from './samples.ts'
+
+/** The newest report of each member. */
+export type Reports = ReadonlyMap<PeerId, DelayReport>
+
+/**
+ * A busy member's timers are late too, and a leader is always busier than its followers. Another
+ * leader would be just as busy, so only delays that ordinary load doesn't cause are counted.
+ */
+const CPU_COUNTS_FROM_MS = 300
+/** One retransmission takes 200 ms, so a link that loses a tenth of its packets exceeds this. */
+const JITTER_COUNTS_FROM_MS = 50
+/** A leader is clearly slower than another one if writes take twice as long, and this much more. */
+const GAIN_LEAST_MS = 20
+
+export interface Link {
+  /** The round trip when nothing is lost and neither process waits. */
+  readonly distanceMs: number
+  /** What lost or queued packets add to the mean round trip; 0 if that is within the noise. */
+  readonly jitterMs: number
+  /** Neither member hears the other. */
+  readonly isSilent: boolean
+}
+
+/** How long the member's process makes a packet wait; 0 unless that is more than load explains. */
+export function cpuDelayMs(reports: Reports, id: PeerId): number {
+  const cpuMs = reports.get(id)?.cpuMs ?? 0
+  return cpuMs >= CPU_COUNTS_FROM_MS ? cpuMs : 0
+}
+
+/** How long the member's disk takes, without the time that its process needs to notice the end. */
+export function diskDelayMs(reports: Reports, id: PeerId): number {
+  const { cpuMs = 0, diskMs = 0 } = reports.get(id) ?? {}
+  return Math.max(0, diskMs - 2 * cpuMs)
+}
+
+/** Combines what both ends have measured. Undefined if neither has. */
+export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | undefined {
+  const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
+  if (sides.length === 0) return undefined
+  const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
+  // A packet waits for each process for about as long as a timer does, and the means are rough.
+  const waitedMs = 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
+  const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs
+  return {
+    distanceMs,
+    jitterMs: excessMs >= Math.max(JITTER_COUNTS_FROM_MS, distanceMs / 4) ? excessMs : 0,
+    isSilent: sides.some(({ isSilent }) => isSilent),
+  }
+}
+
+/** Whether `from` has found that it can't connect to the quorum port of `to`. */
+export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolean {
+  return sideOf(reports, from, to)?.isPortClosed === true
+}
+
+/**
+ * The time until a quorum has logged a write that `leader` proposes. It is infinite if no quorum is
+ * known to reach that member.
+ */
+export function writeMsUnder(
+  leader: PeerId,
+  reports: Reports,
+  isQuorum: (has: (id: PeerId) => boolean) => boolean,
+): number {
+  const loggedMs = new Map<PeerId, number>([[leader, diskDelayMs(reports, leader)]])
+  for (const id of reports.keys()) {
+    const link = id === leader ? undefined : linkBetween(reports, leader, id)
+    if (link === undefined || isPortClosed(reports, id, leader)) continue
+    const atMemberMs = cpuDelayMs(reports, id) + diskDelayMs(reports, id)
+    loggedMs.set(id, link.distanceMs + link.jitterMs + atMemberMs)
+  }
+  const enough = [...loggedMs.values()].filter(limitMs =>
+    isQuorum(id => (loggedMs.get(id) ?? Number.POSITIVE_INFINITY) <= limitMs),
+  )
+  return cpuDelayMs(reports, leader) + Math.min(...enough)
+}
+
+export function isClearlySlower(writeMs: number, thanMs: number): boolean {
+  return Number.isFinite(thanMs) && writeMs >= Math.max(2 * thanMs, thanMs + GAIN_LEAST_MS)
+}
+
+function sideOf(reports: Reports, from: PeerId, to: PeerId): LinkReport | undefined {
+  return reports.get(from)?.links.find(link => link.to === to)
+}

@@ -1,0 +1,97 @@
+/** Names the members and links that are to blame for slow requests. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { cpuDelayMs, isPortClosed, linkBetween, type Reports } from './estimate.ts'
+
+/** No two places on earth are this far apart. */
+const DISTANCE_MOST_MS = 500
+
+export interface DelayFinding {
+  /**
+   * - `cpu`: the member's process pauses, or gets too little CPU.
+   * - `network`: all its links lose or delay packets, while the others reach each other well.
+   * - `link`: its link to `others[0]` does.
+   * - `quorumPort`: the `others` can't connect to its quorum port.
+   */
+  readonly kind: 'cpu' | 'network' | 'link' | 'quorumPort'
+  readonly member: PeerId
+  readonly others: readonly PeerId[]
+  /** The mean delay or round trip. It is 0 for a closed port. */
+  readonly delayMs: number
+}
+
+/** What is wrong at this moment. `voters` are the members that measure all links between them. */
+export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonly DelayFinding[] {
+  const ids = [...new Set([...voters, ...reports.keys()])].sort((a, b) => a - b)
+  const findings: DelayFinding[] = []
+  for (const member of ids) {
+    const delayMs = cpuDelayMs(reports, member)
+    if (delayMs > 0) findings.push({ kind: 'cpu', member, others: [], delayMs })
+    const others = ids.filter(id => isPortClosed(reports, id, member))
+    if (others.length > 0) findings.push({ kind: 'quorumPort', member, others, delayMs: 0 })
+  }
+  return [...findings, ...linkFindings(measuredLinks(reports, ids), ids, voters)]
+}
+
+interface MeasuredLink {
+  readonly ends: readonly [PeerId, PeerId]
+  readonly isSlow: boolean
+  readonly delayMs: number
+}
+
+/** A silent member is shown as down, and a member without CPU makes all its links look slow. */
+function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
+  const running = ids.filter(id => cpuDelayMs(reports, id) === 0)
+  return running.flatMap((a, i) =>
+    running.slice(i + 1).flatMap(b => {
+      const link = linkBetween(reports, a, b)
+      if (link === undefined || link.isSilent) return []
+      const isSlow = link.jitterMs > 0 || link.distanceMs > DISTANCE_MOST_MS
+      return [{ ends: [a, b] as const, isSlow, delayMs: link.distanceMs + link.jitterMs }]
+    }),
+  )
+}
+
+function linkFindings(
+  links: readonly MeasuredLink[],
+  ids: readonly PeerId[],
+  voters: readonly PeerId[],
+): readonly DelayFinding[] {
+  const findings: DelayFinding[] = []
+  const hasGoodLink = (id: PeerId): boolean =>
+    links.some(({ ends, isSlow }) => !isSlow && ends.includes(id))
+  for (const member of ids.filter(id => !hasGoodLink(id))) {
+    const own = links.filter(({ ends }) => ends.includes(member))
+    const others = own.flatMap(({ ends }) => ends.filter(id => id !== member && hasGoodLink(id)))
+    // One slow link of a voter could just as well be a fault of the way between the two.
+    if (others.length < (voters.includes(member) ? 2 : 1)) continue
+    const delayMs = Math.min(...own.map(link => link.delayMs))
+    findings.push({ kind: 'network', member, others, delayMs })
+  }
+  const named = findings.map(({ member }) => member)
+  for (const { delayMs, ends, isSlow } of links) {
+    if (!isSlow || ends.some(id => named.includes(id))) continue
+    findings.push({ kind: 'link', member: ends[0], others: [ends[1]], delayMs })
+  }
+  return findings
+}
+
+/** Identifies a finding from one moment to the next. */
+export function keyOf({ kind, member, others }: DelayFinding): string {
+  return `${kind} ${member} ${kind === 'link' ? others.join() : ''}`
+}
+
+/** One or two sentences for an administrator. */
+export function findingText({ delayMs, kind, member, others }: DelayFinding): string {
+  const ms = `${Math.round(delayMs)} ms`
+  if (kind === 'cpu') {
+    return `Member ${member} pauses or gets too little CPU, so that its work waits ${ms} on average.`
+  }
+  if (kind === 'network') {
+    return `The network of member ${member} loses or delays packets: its round trips to the other members take ${ms} or more.`
+  }
+  if (kind === 'link') {
+    return `The link between members ${member} and ${others.join()} loses or delays packets: a round trip takes ${ms}.`
+  }
+  const callers = `${others.length === 1 ? 'Member' : 'Members'} ${others.join(', ')}`
+  return `${callers} can't connect to the quorum port of member ${member}, and couldn't follow it if it became the leader. Check the firewall.`
+}

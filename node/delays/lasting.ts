@@ -1,0 +1,47 @@
+/**
+ * Tells conditions that last from those that come and go. A condition gains the time during which
+ * it holds and loses the time during which it doesn't, so a short recovery doesn't start it afresh.
+ */
+import { WINDOW_MS } from './link-meter.ts'
+
+/** A single pause shows in the means for one window, so it never lasts for this long. */
+const LASTS_FROM_MS = 2 * WINDOW_MS
+/** A condition that has ended is forgotten after this time at the latest. */
+const CREDIT_MOST_MS = 20_000
+
+interface Tracked<T> {
+  readonly value: T
+  readonly creditMs: number
+  readonly holds: boolean
+  readonly lasts: boolean
+}
+
+export class Lasting<T> {
+  #tracked: ReadonlyMap<string, Tracked<T>> = new Map()
+  #updatedAtMs = 0
+
+  /** The conditions that have lasted, each with its newest value. */
+  get lasting(): ReadonlyMap<string, T> {
+    const lasting = [...this.#tracked].filter(([, { lasts }]) => lasts)
+    return new Map(lasting.map(([key, { value }]) => [key, value]))
+  }
+
+  /** `holding` has the conditions that hold at this moment. */
+  update(holding: ReadonlyMap<string, T>, nowMs: number): void {
+    const elapsedMs = nowMs - this.#updatedAtMs
+    const tracked = new Map<string, Tracked<T>>()
+    for (const [key, former] of this.#tracked) {
+      const creditMs = former.creditMs - elapsedMs
+      if (creditMs > 0) tracked.set(key, { ...former, creditMs, holds: false })
+    }
+    for (const [key, value] of holding) {
+      const former = this.#tracked.get(key)
+      const gainedMs = former?.holds === true ? elapsedMs : 0
+      const creditMs = Math.min((former?.creditMs ?? 0) + gainedMs, CREDIT_MOST_MS)
+      const lasts = former?.lasts === true || creditMs >= LASTS_FROM_MS
+      tracked.set(key, { value, creditMs, holds: true, lasts })
+    }
+    this.#tracked = tracked
+    this.#updatedAtMs = nowMs
+  }
+}

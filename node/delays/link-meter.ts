@@ -1,0 +1,49 @@
+/** Measures the round trips to one other member. Times are those of the monotonic clock. */
+import type { LinkReport } from '../../lib/wire/delay-frame.ts'
+import { meanOf, Samples } from './samples.ts'
+
+/** All means cover this time. */
+export const WINDOW_MS = 6000
+const DISTANCE_WINDOW_MS = 60_000
+/** The oldest of this many unanswered pings is forgotten. */
+const UNANSWERED_MAX = 30
+
+export class LinkMeter {
+  readonly #roundTrips = new Samples(DISTANCE_WINDOW_MS)
+  readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
+  #heardAtMs = Number.NEGATIVE_INFINITY
+
+  pinged(sequence: number, nowMs: number): void {
+    if (this.#unanswered.push({ sequence, sentAtMs: nowMs }) > UNANSWERED_MAX) {
+      this.#unanswered.shift()
+    }
+  }
+
+  heard(nowMs: number): void {
+    this.#heardAtMs = nowMs
+  }
+
+  /** Earlier pings were lost with a connection that has been replaced. They took this long too. */
+  answered(sequence: number, nowMs: number): void {
+    for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
+      if (next.sequence > sequence) return
+      this.#roundTrips.add(nowMs - next.sentAtMs, nowMs)
+      this.#unanswered.shift()
+    }
+  }
+
+  /** Undefined before the first answer. */
+  read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
+    const all = this.#roundTrips.since(Number.NEGATIVE_INFINITY)
+    if (all.length === 0) return undefined
+    const recent = this.#roundTrips.since(nowMs - WINDOW_MS)
+    // A ping that is still on its way will take at least as long as it has so far.
+    const answeredMs = meanOf(recent)
+    const late = this.#unanswered.map(each => nowMs - each.sentAtMs).filter(ms => ms > answeredMs)
+    return {
+      leastMs: Math.min(...all),
+      meanMs: meanOf([...recent, ...late]),
+      isSilent: nowMs - this.#heardAtMs > WINDOW_MS,
+    }
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * Measures this member's own delays and its links, and keeps what the other members report
+ * (decision 20). Voters ping each other, and an observer pings its leader.
+ */
+import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { Reports } from './estimate.ts'
+import { LinkMeter, WINDOW_MS } from './link-meter.ts'
+import { PortCheck } from './port-check.ts'
+import { meanOf, Samples } from './samples.ts'
+
+export const PING_EVERY_MS = 1000
+/** On a link that loses many packets, reports can be this far apart. */
+const REPORT_KEPT_MS = 30_000
+/** A missing election connection is opened again after this many pings. */
+const REOPEN_EVERY = 5
+/** Larger than any ensemble. */
+const PEERS_MAX = 1024
+
+/** What the measurements need of the network between members. */
+export interface DelayNetwork {
+  /** Sends a frame on the election connection, unless that is missing or full. */
+  tell(to: PeerId, content: Uint8Array): void
+  /** Opens the election connection if there is none. A failure isn't logged. */
+  keepOpen(to: PeerId): void
+  /** Whether the quorum port accepts and closes connections while this member doesn't lead. */
+  answerChecks(isOn: boolean): void
+  /** Tries to connect to a member's quorum port. `done` is never called synchronously. */
+  checkPort(to: PeerId, done: (isOpen: boolean) => void): void
+}
+
+/** This member's place in the ensemble at one moment. */
+export interface Place {
+  readonly voters: readonly PeerId[]
+  /** Undefined unless this member serves. */
+  readonly leader: PeerId | undefined
+  readonly hasYielded: boolean
+}
+
+interface Peer {
+  readonly meter: LinkMeter
+  readonly port: PortCheck
+  heard: { readonly report: DelayReport; readonly atMs: number } | undefined
+}
+
+export class Measurements {
+  readonly #me: PeerId
+  readonly #network: DelayNetwork
+  readonly #peers = new Map<PeerId, Peer>()
+  /** Members that have shown on their present connection that they read delay frames. */
+  readonly #readers = new Set<PeerId>()
+  /** Members that run Apache or an earlier version. */
+  readonly #unable = new Set<PeerId>()
+  readonly #lateness = new Samples(WINDOW_MS)
+  readonly #logWrites = new Samples(WINDOW_MS)
+  #writtenMs = 0
+  #writes = 0
+  #sequence = 0
+  #own: DelayReport = { cpuMs: 0, diskMs: 0, answersChecks: false, hasYielded: false, links: [] }
+
+  constructor(me: PeerId, network: DelayNetwork) {
+    this.#me = me
+    this.#network = network
+  }
+
+  /** Whether the member is known to run Apache or a version that measures nothing. */
+  isUnable(id: PeerId): boolean {
+    return this.#unable.has(id)
+  }
+
+  /** This member's report, and the recent ones of the others. */
+  reports(nowMs: number): Reports {
+    const reports = new Map([[this.#me, this.#own]])
+    for (const [id, { heard }] of this.#peers) {
+      if (heard !== undefined && nowMs - heard.atMs < REPORT_KEPT_MS) reports.set(id, heard.report)
+    }
+    return reports
+  }
+
+  /** A member's notification shows whether it reads delay frames. */
+  onVote(from: PeerId, readsFrames: boolean): void {
+    const [into, outOf] = readsFrames
+      ? [this.#readers, this.#unable]
+      : [this.#unable, this.#readers]
+    if (into.size < PEERS_MAX) into.add(from)
+    outOf.delete(from)
+  }
+
+  /** Another process may be at the other end of the new connection. */
+  onPeerUp(id: PeerId): void {
+    this.#readers.delete(id)
+  }
+
+  /** The result of the port check stays, because a firewall outlasts a restart. */
+  onPeerDown(id: PeerId): void {
+    this.#readers.delete(id)
+    const port = this.#peers.get(id)?.port
+    if (port?.isClosed === true) this.#peers.set(id, { ...newPeer(), port })
+    else this.#peers.delete(id)
+  }
+
+  onLogWritten(durationMs: number): void {
+    this.#writtenMs += durationMs
+    this.#writes++
+  }
+
+  onFrame(from: PeerId, { isAnswer, report, sequence }: DelayFrame, nowMs: number): void {
+    if (!this.#readers.has(from)) return
+    const peer = this.#peer(from)
+    peer.heard = { report, atMs: nowMs }
+    peer.meter.heard(nowMs)
+    if (isAnswer) peer.meter.answered(sequence, nowMs)
+    else this.#network.tell(from, encodeDelayFrame({ isAnswer: true, sequence, report: this.#own }))
+  }
+
+  /** Call this every `PING_EVERY_MS`. `lateMs` says how late the call is. */
+  ping({ hasYielded, leader, voters }: Place, lateMs: number, nowMs: number): void {
+    const isVoter = voters.includes(this.#me)
+    const watched = (isVoter ? voters : voters.filter(id => id === leader)).filter(
+      id => id !== this.#me && !this.#unable.has(id),
+    )
+    this.#lateness.add(lateMs, nowMs)
+    if (this.#writes > 0) this.#logWrites.add(this.#writtenMs / this.#writes, nowMs)
+    this.#writes = this.#writtenMs = 0
+    const answersChecks = isVoter && leader !== undefined && leader !== this.#me
+    this.#network.answerChecks(answersChecks)
+    this.#own = {
+      cpuMs: meanOf(this.#lateness.since(nowMs - WINDOW_MS)),
+      diskMs: meanOf(this.#logWrites.since(nowMs - WINDOW_MS)),
+      answersChecks,
+      hasYielded,
+      links: watched.flatMap(to => {
+        const { meter, port } = this.#peers.get(to) ?? {}
+        const link = meter?.read(nowMs)
+        return link === undefined ? [] : [{ to, ...link, isPortClosed: port?.isClosed === true }]
+      }),
+    }
+    const sequence = ++this.#sequence
+    const frame = encodeDelayFrame({ isAnswer: false, sequence, report: this.#own })
+    for (const id of watched) {
+      if (this.#readers.has(id)) {
+        this.#peer(id).meter.pinged(sequence, nowMs)
+        this.#network.tell(id, frame)
+        if (isVoter && leader !== undefined) this.#checkPort(id, leader, nowMs)
+      } else if (sequence % REOPEN_EVERY === 0) this.#network.keepOpen(id)
+    }
+  }
+
+  #checkPort(id: PeerId, leader: PeerId, nowMs: number): void {
+    const { heard, meter, port } = this.#peer(id)
+    if (id === leader) port.confirm()
+    // A slow link would make the test fail too, and is reported for what it is.
+    const isHeard = heard !== undefined && (meter.read(nowMs)?.meanMs ?? 0) < PING_EVERY_MS / 2
+    if (id === leader || !isHeard || !heard.report.answersChecks) return
+    port.run(nowMs, done => this.#network.checkPort(id, done))
+  }
+
+  #peer(id: PeerId): Peer {
+    let peer = this.#peers.get(id)
+    if (peer === undefined) this.#peers.set(id, (peer = newPeer()))
+    return peer
+  }
+}
+
+function newPeer(): Peer {
+  return { meter: new LinkMeter(), port: new PortCheck(), heard: undefined }
+}

@@ -1,0 +1,29 @@
+/** Tests now and then whether one other voter's quorum port can be reached. */
+
+const CHECK_EVERY_MS = 20_000
+/** The port also closes for a moment when its member changes its role. */
+const FAILURES_LEAST = 3
+
+export class PortCheck {
+  #failures = 0
+  #dueAtMs = 0
+
+  get isClosed(): boolean {
+    return this.#failures >= FAILURES_LEAST
+  }
+
+  /** Calls `check` if a test is due. A failed test is repeated at once, until the result is sure. */
+  run(nowMs: number, check: (done: (isOpen: boolean) => void) => void): void {
+    if (nowMs < this.#dueAtMs) return
+    this.#dueAtMs = Number.POSITIVE_INFINITY
+    check(isOpen => {
+      this.#failures = isOpen ? 0 : this.#failures + 1
+      this.#dueAtMs = isOpen || this.isClosed ? nowMs + CHECK_EVERY_MS : 0
+    })
+  }
+
+  /** This member follows the other one, so the port is open. */
+  confirm(): void {
+    this.#failures = 0
+  }
+}

@@ -1,0 +1,23 @@
+/** Durations that were measured recently. Times are those of the monotonic clock. */
+export class Samples {
+  readonly #keptMs: number
+  readonly #samples: { readonly atMs: number; readonly ms: number }[] = []
+
+  constructor(keptMs: number) {
+    this.#keptMs = keptMs
+  }
+
+  add(ms: number, nowMs: number): void {
+    this.#samples.push({ atMs: nowMs, ms })
+    while (this.#samples[0]!.atMs < nowMs - this.#keptMs) this.#samples.shift()
+  }
+
+  since(fromMs: number): number[] {
+    return this.#samples.filter(({ atMs }) => atMs >= fromMs).map(({ ms }) => ms)
+  }
+}
+
+/** The mean of no values is 0. */
+export function meanOf(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length)
+}

@@ -1,0 +1,177 @@
+/**
+ * Acts on what the members have measured (decision 20): it logs lasting findings, hands over the
+ * leadership when another voter is clearly faster, and tells which voters are poor successors.
+ */
+import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
+import { votersOf } from '../../lib/wire/config-string.ts'
+import type { PeerId } from '../../lib/wire/ids.ts'
+import { isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
+import { type DelayFinding, findingsOf, findingText, keyOf } from '../delays/findings.ts'
+import { Lasting } from '../delays/lasting.ts'
+import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measurements.ts'
+import type { Peer, PeerDescription } from '../zab/peer.ts'
+
+/**
+ * A member that has handed over for being slow isn't chosen again for this long. If the load was
+ * the real cause, the leadership therefore doesn't move back and forth.
+ */
+const YIELDED_MS = 3_600_000
+/** A hand-over that has failed is tried again after this time, plus the time that it may take. */
+const RETRY_MS = 2000
+/** The successor's answers cross the slow link several times. */
+const SUCCESSOR_ROUND_TRIPS = 3
+const SUCCESSOR_WAIT_MOST_MS = 10_000
+
+interface DelayWatchOptions {
+  readonly me: PeerId
+  readonly peer: Pick<Peer, 'describe' | 'isQuorum'>
+  readonly network: DelayNetwork
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly timers: Timers
+  readonly log: Log
+  /** `leader.autoHandOver`. */
+  readonly mayHandOver: boolean
+  /** `extraWaitMs` is added to the time that the successor has for its answers. */
+  readonly handOver: (to: PeerId, extraWaitMs: number) => void
+}
+
+/** What one member knows about the delays in its ensemble. */
+export interface Delays {
+  readonly reports: Reports
+  /** The estimated time of a write under each voter. It is infinite if it can't be estimated. */
+  readonly writeMs: ReadonlyMap<PeerId, number>
+  /** The problems that have lasted for a while. */
+  readonly findings: readonly DelayFinding[]
+}
+
+export class DelayWatch {
+  readonly measurements: Measurements
+  readonly #options: DelayWatchOptions
+  readonly #findings = new Lasting<DelayFinding>()
+  readonly #slowAsLeader = new Lasting<true>()
+  #alarm: Alarm | undefined = undefined
+  /** The last automatic hand-over that this member has begun. */
+  #attempt: { readonly epoch: number; readonly endsAtMs: number } | undefined = undefined
+  #yieldedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: DelayWatchOptions) {
+    this.#options = options
+    this.measurements = new Measurements(options.me, options.network)
+  }
+
+  start(): void {
+    const { clock, timers } = this.#options
+    const dueMs = clock.monotonicMs() + PING_EVERY_MS
+    this.#alarm = timers.after(PING_EVERY_MS, () => {
+      this.start()
+      const nowMs = clock.monotonicMs()
+      this.#check(Math.max(0, nowMs - dueMs), nowMs)
+    })
+  }
+
+  stop(): void {
+    this.#alarm?.cancel()
+    this.#options.network.answerChecks(false)
+  }
+
+  /** The quorum port is needed for leading, and Apache's learners must not find it half open. */
+  onRoleChange(): void {
+    this.#options.network.answerChecks(false)
+  }
+
+  get delays(): Delays {
+    const { clock, peer } = this.#options
+    const reports = this.measurements.reports(clock.monotonicMs())
+    const writeMs = this.#estimate(reports, voterIds(peer.describe()))
+    return { reports, writeMs, findings: [...this.#findings.lasting.values()] }
+  }
+
+  /** The voters under which writes would be clearly slower than under another successor. */
+  get poorSuccessors(): readonly PeerId[] {
+    const others = [...this.delays.writeMs].filter(([id]) => id !== this.#options.me)
+    const bestMs = Math.min(...others.map(([, ms]) => ms))
+    return others.filter(([, ms]) => isClearlySlower(ms, bestMs)).map(([id]) => id)
+  }
+
+  #check(lateMs: number, nowMs: number): void {
+    const member = this.#options.peer.describe()
+    const voters = voterIds(member)
+    const attempt = this.#attempt
+    if (attempt !== undefined && attempt.epoch !== member.epoch) {
+      this.#yieldedAtMs = nowMs
+      this.#attempt = undefined
+    } else if (
+      attempt !== undefined &&
+      nowMs >= attempt.endsAtMs &&
+      member.phase === 'established'
+    ) {
+      this.#attempt = undefined
+    }
+    const leader = member.isServing ? member.leader : undefined
+    const hasYielded = nowMs - this.#yieldedAtMs < YIELDED_MS
+    this.measurements.ping({ voters, leader, hasYielded }, lateMs, nowMs)
+    const reports = this.measurements.reports(nowMs)
+    this.#logFindings(findingsOf(reports, voters), member, nowMs)
+    this.#handOverIfSlow(reports, member, nowMs)
+  }
+
+  /** A finding is logged by the leader, and by the member that it names. */
+  #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
+    const { log, me } = this.#options
+    const before = this.#findings.lasting
+    this.#findings.update(new Map(present.map(finding => [keyOf(finding), finding])), nowMs)
+    const after = this.#findings.lasting
+    for (const [key, finding] of new Map([...before, ...after])) {
+      const { kind, member } = finding
+      if (before.has(key) === after.has(key) || (role !== 'leading' && member !== me)) continue
+      const subject = kind === 'quorumPort' ? 'a quorum port' : 'a member or link'
+      const [problem, end] =
+        kind === 'quorumPort' ? ['is closed', 'is open again'] : ['is slow', 'is fast again']
+      if (after.has(key)) log.warn(`${subject} ${problem}`, { member, why: findingText(finding) })
+      else log.info(`${subject} ${end}`, { member, kind })
+    }
+  }
+
+  #handOverIfSlow(reports: Reports, member: PeerDescription, nowMs: number): void {
+    const { handOver, log, me } = this.#options
+    const writeMs = this.#estimate(reports, this.#mayHandOver(member) ? voterIds(member) : [])
+    const ownMs = writeMs.get(me) ?? 0
+    const successors = member.learners
+      .filter(({ hasSpace, id, isObserver, isSynced }) => {
+        return isSynced && hasSpace && !isObserver && reports.get(id)?.hasYielded === false
+      })
+      .map(({ id }) => ({ id, ms: writeMs.get(id) ?? Number.POSITIVE_INFINITY }))
+    const [best] = successors
+      .filter(({ ms }) => isClearlySlower(ownMs, ms))
+      .sort((a, b) => a.ms - b.ms)
+    this.#slowAsLeader.update(
+      new Map(best === undefined ? [] : [[String(member.epoch), true]]),
+      nowMs,
+    )
+    const hasLasted = this.#slowAsLeader.lasting.has(String(member.epoch))
+    if (best === undefined || !hasLasted || this.#attempt !== undefined) return
+    const extraWaitMs = Math.min(SUCCESSOR_ROUND_TRIPS * ownMs, SUCCESSOR_WAIT_MOST_MS)
+    this.#attempt = { epoch: member.epoch, endsAtMs: nowMs + extraWaitMs + RETRY_MS }
+    log.warn('the leadership is handed over: writes would be faster under another member', {
+      to: best.id,
+      writeMs: Math.round(ownMs),
+      expectedMs: Math.round(best.ms),
+    })
+    handOver(best.id, extraWaitMs)
+  }
+
+  /** Apache and earlier versions measure nothing, so the estimates would be incomplete. */
+  #mayHandOver(member: PeerDescription): boolean {
+    if (!this.#options.mayHandOver || member.phase !== 'established') return false
+    return !voterIds(member).some(id => this.measurements.isUnable(id))
+  }
+
+  #estimate(reports: Reports, voters: readonly PeerId[]): ReadonlyMap<PeerId, number> {
+    const { peer } = this.#options
+    return new Map(voters.map(id => [id, writeMsUnder(id, reports, has => peer.isQuorum(has))]))
+  }
+}
+
+function voterIds({ committedConfig }: PeerDescription): readonly PeerId[] {
+  return votersOf(committedConfig).map(({ id }) => id)
+}
