@@ -161,7 +161,7 @@ export class DirectoryHistory implements History {
     if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
       return await this.#atTime(target, scope)
     }
-    if (state.timeMs === 0 && newestStat(state.database.tree)[0] > last.zxid) {
+    if (state.timeMs === 0 && newestStatChange(state.database.tree)[0] > last.zxid) {
       throw outside(target, `${end}, before its newest snapshot`)
     }
     warn(`${end}; if its member has stopped, later writes are missing`)

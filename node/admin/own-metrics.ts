@@ -95,9 +95,7 @@ export const MNTR_GAUGES = {
   memory_clients_max_bytes:
     'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
   load_utilization_percent:
-    'How busy the member is, not counting time spent waiting for the disk. This is the higher ' +
-    "of two values: the process's CPU usage relative to its CPU limit, and the main thread's " +
-    'CPU usage relative to the time in which a core was available to it.',
+    "How busy the member is, not counting time spent waiting for the disk. This is the higher of two values: the process's CPU usage relative to its CPU limit, and the main thread's CPU usage relative to the time in which a core was available to it.",
   load_write_utilization_percent:
     'An estimate of the utilization that writes cause. It assumes that a write costs as much as five reads, but no more than 1 ms of CPU time.',
   load_reads_per_second: 'The rate of replies to reads and pings, and of watch events.',

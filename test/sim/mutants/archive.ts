@@ -48,7 +48,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'the clock chooses the newest timeline',
     file: 'archive/choice.ts',
-    find: '[newestOf(catalog, choice)]',
+    find: '[newestTimeline(catalog, choice)]',
     replace: 'all.toSorted((a, b) => a.untilMs - b.untilMs).slice(-1)',
     scene: 'clock is wrong',
   },
