@@ -22,8 +22,7 @@ export const STATE_GAUGES = {
   zkcluster_log_write_stalled_seconds:
     'How long the current write to the transaction log has been running, or 0 if there is none.',
   zkcluster_utilization:
-    'CPU usage in the last ten seconds, as a fraction of the CPU that is available to the ' +
-    'member.',
+    'CPU usage in the last ten seconds, as a fraction of the CPU that is available to the member.',
   zkcluster_tree_bytes: 'The memory that the znodes and their ACLs use.',
   zkcluster_tree_max_bytes:
     'The memory limit for znodes, at which the member rejects writes that add data.',
@@ -104,8 +103,7 @@ export const MNTR_GAUGES = {
   load_ephemeral_owner_requests_percent:
     'The share of the requests that came from sessions with ephemeral znodes.',
   load_cpu_pressure_percent:
-    'The percentage of time in which the main thread was running or waiting for a core. This ' +
-    'is the highest value of the last 90 seconds.',
+    'The percentage of time in which the main thread was running or waiting for a core. This is the highest value of the last 90 seconds.',
 } as const
 
 /** Reads the current values, in the order in which they are printed. */
