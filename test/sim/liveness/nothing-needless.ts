@@ -3,7 +3,10 @@ import type { LogFacts, Machine } from '../machine/machine.ts'
 import type { Property } from '../properties/property.ts'
 import { Violation } from '../violation.ts'
 
-/** No run of the liveness check has a second process with one id, or a wrong disk. */
+/**
+ * No run of the liveness check has a second process with one id, or a wrong disk. A member that
+ * imitates Apache lacks our records, and logs what a real one would not.
+ */
 const ACCUSATIONS = ['id is in use', 'member of another ensemble', 'data is set aside']
 
 export class NothingNeedless implements Property {
@@ -15,7 +18,8 @@ export class NothingNeedless implements Property {
 
   onLog(machine: Machine, event: string, facts: LogFacts, _: number, isWarning: boolean): void {
     this.checks++
-    if (!ACCUSATIONS.includes(event) && !this.isNeedless(machine, event, isWarning)) return
+    const isAccusation = ACCUSATIONS.includes(event) && !machine.isApache
+    if (!isAccusation && !this.isNeedless(machine, event, isWarning)) return
     this.#found ??= `member ${machine.id} logs "${event}" ${Object.values(facts).join(' ')}`
   }
 
