@@ -145,6 +145,7 @@ const lease = new Lease({
   log,
   namespace: environment.settings.operatorNamespace,
   name: environment.leaseName,
+  labels: environment.leaseLabels,
   holder: environment.podName,
   durationMs: LEASE.durationMs,
   renewMs: LEASE.renewMs,

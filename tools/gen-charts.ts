@@ -41,6 +41,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
 /** Values with more than one type. */
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
+  'backup.priorityClassName': ['string', 'null'],
   'persistence.existingClaim': ['string', 'null'],
   'persistence.dataLogDir.existingClaim': ['string', 'null'],
   'service.nodePorts.client': ['string', 'integer'],

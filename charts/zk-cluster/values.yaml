@@ -14,7 +14,8 @@ global:
 nameOverride: ""
 # Name of the ZkCluster, and therefore of its Service and pods.
 fullnameOverride: ""
-# Additional labels for the ZkCluster.
+# Labels for every object of this chart, and for everything that the operator creates for the ensemble. A change
+# restarts the members one at a time.
 commonLabels: {}
 # Annotations for the ZkCluster.
 commonAnnotations: {}
@@ -122,6 +123,8 @@ backup:
   # Resource requests and limits of the backup pod. Default: the same as for a voter, with a CPU request of at most
   # 100m.
   resources: {}
+  # PriorityClass of the backup pod, or an empty string for none. Default: the same as for the voters.
+  priorityClassName: null
 
 restore:
   # Start a new ensemble from a backup. This has no effect on an existing ensemble.
@@ -174,7 +177,7 @@ observers:
   nodeSelector: {}
   # Tolerations for the observers.
   tolerations: []
-  # Affinity rules for the observers. They replace the default spreading over nodes.
+  # Affinity rules for the observers. They apply in addition to `podAntiAffinityPreset`.
   affinity: {}
   # Topology spread constraints for the observers. They replace the default spreading over zones.
   topologySpreadConstraints: []
@@ -409,7 +412,7 @@ podAntiAffinityPreset: soft
 nodeSelector: {}
 # Tolerations for the voters.
 tolerations: []
-# Affinity rules for the voters. They replace the default spreading over nodes.
+# Affinity rules for the voters. They apply in addition to `podAntiAffinityPreset`.
 affinity: {}
 # Topology spread constraints for the voters. They replace the default spreading over zones.
 topologySpreadConstraints: []
@@ -417,6 +420,8 @@ topologySpreadConstraints: []
 priorityClassName: ""
 # Additional labels for the pods.
 podLabels: {}
+# Additional labels that only voters and observers get, for a Service of another chart that selects them.
+memberLabels: {}
 # Additional annotations for the pods.
 podAnnotations: {}
 # Security context of the pods. Fields that you leave out comply with the Pod Security level `restricted`.

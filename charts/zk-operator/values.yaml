@@ -103,6 +103,8 @@ readinessProbe:
   # Number of failed probes in a row after which the pod is marked as not ready.
   failureThreshold: 6
 
+# Labels for every object of this chart, and for the operator's Lease. Each ZkCluster has its own `spec.labels`.
+commonLabels: {}
 # Additional labels for the pods.
 podLabels: {}
 # Additional annotations for the pods.

@@ -193,7 +193,8 @@ spec:
                     affinity:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                      description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
+                      description: "Affinity rules for the pods. They apply in addition to `separateNodes`, except that
+                        your own `podAntiAffinity` replaces `separateNodes: Preferred`."
                     topologySpreadConstraints:
                       type: array
                       maxItems: 16

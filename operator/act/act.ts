@@ -23,6 +23,7 @@ import {
   passwordOf,
   readCredentials,
   reportNewPassword,
+  type SecretOwner,
 } from './credentials.ts'
 
 export interface ActPorts {
@@ -46,13 +47,13 @@ export class StepError extends Error {
 }
 
 /** Rejects with KubeError or StepError. */
-export async function act(ports: ActPorts, step: Step, cluster: ObjectMeta): Promise<void> {
+export async function act(ports: ActPorts, step: Step, cluster: SecretOwner): Promise<void> {
   if (!isChange(step)) return
   await carryOut(ports, step, cluster)
   await recordEvents(ports.kube, step, cluster)
 }
 
-async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Promise<void> {
+async function carryOut(ports: ActPorts, step: Change, cluster: SecretOwner): Promise<void> {
   const { kube } = ports
   const { namespace } = cluster
   switch (step.step) {
@@ -98,6 +99,11 @@ async function carryOut(ports: ActPorts, step: Change, cluster: ObjectMeta): Pro
     case 'annotateClaim': {
       const { name, uid } = step.claim
       return annotate(kube, { ...KINDS.claim, namespace, name, uid }, step.annotations)
+    }
+    case 'label': {
+      const { object, labels, annotations } = step
+      const metadata = { labels, annotations }
+      return kube.patch({ ...object, namespace }, { metadata }, { uid: object.uid })
     }
     case 'keepClaim': {
       const { name, uid } = step.claim
@@ -223,7 +229,7 @@ async function recover(
 /** Keeps the password of an earlier cluster's Secret, because running members know it. */
 async function createCredentials(
   ports: ActPorts,
-  cluster: ObjectMeta,
+  cluster: SecretOwner,
   isReplacement: boolean,
 ): Promise<void> {
   const known = readCredentials(await ports.kube.get(secretKey(cluster)))

@@ -13,6 +13,7 @@ import { names } from '../desired/names.ts'
 import type { CertificateChange } from '../plan/steps.ts'
 import { type KubeApi, secretText } from '../ports/kube-api.ts'
 import type { KeyPair, Pki } from '../ports/pki.ts'
+import type { SecretOwner } from './credentials.ts'
 
 interface Ports {
   readonly kube: KubeApi
@@ -23,7 +24,7 @@ interface Ports {
 export async function writeCertificates(
   ports: Ports,
   { secret: { name, resourceVersion }, annotations, create, trusted }: CertificateChange,
-  cluster: ObjectMeta,
+  cluster: SecretOwner,
 ): Promise<void> {
   const { namespace } = cluster
   const pair = create && (await newPair(ports, create, cluster))
@@ -36,7 +37,7 @@ export async function writeCertificates(
       name,
       namespace,
       ...defined({ resourceVersion }),
-      labels: labelsOf(name, cluster),
+      labels: { ...cluster.givenLabels, ...labelsOf(name, cluster) },
       annotations: { ...found?.metadata.annotations, ...annotations },
       ownerReferences: [ownerOf('ZkCluster', cluster)],
     },

@@ -9,7 +9,7 @@ import { digestId } from '../../lib/wire/digest-id.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import type { Kind } from '../api/kinds.ts'
 import { KINDS } from '../api/kinds.ts'
-import type { Manifest } from '../api/manifest.ts'
+import type { Labels, Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import { commonLabels } from '../desired/labels.ts'
@@ -30,7 +30,12 @@ export function newPassword(random: Random): string {
   ).join('')
 }
 
-export function credentialsManifest(cluster: ObjectMeta, password: string, hash: Hash): Manifest {
+/** A ZkCluster, with the labels that its new Secrets get from `spec.labels`. */
+export interface SecretOwner extends ObjectMeta {
+  readonly givenLabels?: Labels
+}
+
+export function credentialsManifest(cluster: SecretOwner, password: string, hash: Hash): Manifest {
   const digest = utf8Bytes(`${USER}:${password}`)
   const flag = `-Dzookeeper.DigestAuthenticationProvider.superDigest=${digestId(hash, 'SHA1', digest)}`
   return {
@@ -38,7 +43,7 @@ export function credentialsManifest(cluster: ObjectMeta, password: string, hash:
     metadata: {
       name: names.secret(cluster.name),
       namespace: cluster.namespace,
-      labels: commonLabels(cluster.name),
+      labels: { ...cluster.givenLabels, ...commonLabels(cluster.name) },
       ownerReferences: [ownerOf('ZkCluster', cluster)],
     },
     type: 'Opaque',

@@ -197,6 +197,14 @@ export const BACKUP: Field = {
         'backup. Defaults to the resources of a voter, but with a CPU request of at most ' +
         '100m.',
     },
+    priorityClassName: {
+      kind: 'string',
+      maxLength: 253,
+      description:
+        "PriorityClass of the archiver. Defaults to the voters' class, and an empty string " +
+        'means no class. If the archiver has a lower priority than the voters, the scheduler ' +
+        'can preempt it when a voter needs its room.',
+    },
   },
 }
 

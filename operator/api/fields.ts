@@ -53,7 +53,8 @@ export const PLACEMENT: ObjectSchema = {
       kind: 'foreign',
       type: 'core/v1 Affinity',
       description:
-        'Affinity rules for the pods. They replace the rule that `separateNodes` would create.',
+        'Affinity rules for the pods. They apply in addition to `separateNodes`, except that ' +
+        'your own `podAntiAffinity` replaces `separateNodes: Preferred`.',
     },
     topologySpreadConstraints: {
       kind: 'list',

@@ -12,8 +12,14 @@ export const POOLS_MAX = 11
 /** Session ids that begin with the byte 255 mark znodes with a time to live. */
 export const ID_MAX = 254
 
-/** Longest name of a cluster or pool: `<name>-observers-<hash>` must fit into a label. */
-export const NAME_MAX = 40
+/** The longest name of a cluster, as of any StatefulSet: `<name>-<hash>` must fit into a label. */
+export const CLUSTER_NAME_MAX = 52
+
+/** The longest name of a pool, whose StatefulSet is named `<name>-observers`. */
+export const POOL_NAME_MAX = 40
+
+/** The longest name of a Service. */
+export const SERVICE_NAME_MAX = 63
 
 /**
  * Keys of zoo.cfg that the operator sets itself, and keys that would block its access to

@@ -212,13 +212,23 @@ export const POD: Field = {
       kind: 'map',
       maxProperties: 64,
       maxLength: 63,
-      description: 'Additional labels for the pods.',
+      description:
+        'Additional labels for the pods, including those of the archiver and of a restore.',
+    },
+    memberLabels: {
+      kind: 'map',
+      maxProperties: 64,
+      maxLength: 63,
+      description:
+        'Additional labels that only voters and observers get. Use this field if a Service of ' +
+        'another chart selects the pods, so that it sends no clients to the archiver.',
     },
     annotations: {
       kind: 'map',
       maxProperties: 64,
       maxLength: 4096,
-      description: 'Additional annotations for the pods.',
+      description:
+        'Additional annotations for the pods, including those of the archiver and of a restore.',
     },
     env: ENVIRONMENT,
     envFrom: foreignList(

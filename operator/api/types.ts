@@ -225,6 +225,8 @@ export interface Backup {
    * backups.
    */
   readonly resources?: JsonObject
+  /** PriorityClass of the archiver. */
+  readonly priorityClassName?: string
 }
 
 /** The location to restore from, which must contain a backup. */
@@ -520,9 +522,13 @@ export interface Dashboard {
 
 /** Additional settings for the pods of voters and observers. */
 export interface PodSettings {
-  /** Additional labels for the pods. */
+  /** Additional labels for the pods, including those of the archiver and of a restore. */
   readonly labels?: Readonly<Record<string, string>>
-  /** Additional annotations for the pods. */
+  /** Additional labels that only voters and observers get. */
+  readonly memberLabels?: Readonly<Record<string, string>>
+  /**
+   * Additional annotations for the pods, including those of the archiver and of a restore.
+   */
   readonly annotations?: Readonly<Record<string, string>>
   /** Additional environment variables for the ZooKeeper container. */
   readonly env?: readonly JsonObject[]
@@ -607,6 +613,11 @@ export interface ZkClusterSpec {
   readonly config: Readonly<Record<string, string>>
   /** Log level of the members. */
   readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
+  /**
+   * Labels for every object that the operator creates for this ensemble, including its
+   * pods, PVCs and Secrets.
+   */
+  readonly labels?: Readonly<Record<string, string>>
   /** Settings for the volumes on which the members store their data. */
   readonly storage: Storage
   /**

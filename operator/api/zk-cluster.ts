@@ -15,7 +15,13 @@ import {
   POOL_FIELDS,
 } from './fields.ts'
 import { KERBEROS } from './kerberos-fields.ts'
-import { ID_MAX, NAME_MAX, REFUSED_CONFIG_KEYS, SET_ASIDE_MAX } from './limits.ts'
+import {
+  CLUSTER_NAME_MAX,
+  ID_MAX,
+  POOL_NAME_MAX,
+  REFUSED_CONFIG_KEYS,
+  SET_ASIDE_MAX,
+} from './limits.ts'
 import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
 import { REBALANCE_CLIENTS, REBALANCE_EXEMPT, REBALANCE_STATUS } from './rebalance-fields.ts'
 import { RECOVER, RECOVERY } from './recover-fields.ts'
@@ -33,12 +39,22 @@ import { EXTRA_SERVICES, HEADLESS_SERVICE, MEMBER_SERVICES, SERVICE } from './se
 import { SIZE_RULES, STORAGE } from './storage-fields.ts'
 import { TLS } from './tls-fields.ts'
 
+export function nameLengthRule(max: number): ValidationRule {
+  return {
+    rule: `self.metadata.name.size() <= ${max}`,
+    message: `metadata.name: at most ${max} characters`,
+  }
+}
+
+const SHORT_FORM_RULE: ValidationRule = {
+  rule: `self.metadata.name.size() <= ${POOL_NAME_MAX} || !has(self.spec) || !has(self.spec.observers)`,
+  message:
+    `spec.observers: the pool would get the cluster's name, but may have at most ${POOL_NAME_MAX} ` +
+    'characters; create a ZkObservers with a shorter name instead',
+}
+
 /** Pools have the same rules. */
 export const NAME_RULES: readonly ValidationRule[] = [
-  {
-    rule: `self.metadata.name.size() <= ${NAME_MAX}`,
-    message: `metadata.name: at most ${NAME_MAX} characters`,
-  },
   {
     rule: "!self.metadata.name.endsWith('-observers')",
     message: 'metadata.name: names that end in -observers belong to pools of observers',
@@ -196,6 +212,17 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       enum: ['trace', 'debug', 'info', 'warn', 'error'],
       default: 'info',
       description: 'Log level of the members. You can change it without a restart.',
+    },
+    labels: {
+      kind: 'map',
+      maxProperties: 64,
+      maxLength: 63,
+      pattern: '^([a-zA-Z0-9]([-a-zA-Z0-9_.]*[a-zA-Z0-9])?)?$',
+      description:
+        'Labels for every object that the operator creates for this ensemble, including its ' +
+        'pods, PVCs and Secrets. A change restarts the members one at a time. The keys that the ' +
+        'operator sets itself are ignored: `app.kubernetes.io/name`, `instance` and ' +
+        '`managed-by`, and all keys under `zkcluster.dev/`.',
     },
     storage: STORAGE,
     adoptFrom: ADOPT_FROM,
@@ -460,7 +487,7 @@ export const ZK_CLUSTER: Resource = {
   description: 'A ZooKeeper ensemble that the operator manages.',
   spec: ZK_CLUSTER_SPEC,
   status: ZK_CLUSTER_STATUS,
-  rules: [...NAME_RULES, ...SIZE_RULES],
+  rules: [nameLengthRule(CLUSTER_NAME_MAX), ...NAME_RULES, SHORT_FORM_RULE, ...SIZE_RULES],
   columns: [
     column(
       'Ready',

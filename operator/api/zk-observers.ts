@@ -1,8 +1,9 @@
 /** The kind ZkObservers. */
 import { AUTOSCALING_STATUS, DEDICATED_RULE, DRAIN_STATUS, LOAD } from './autoscaling-fields.ts'
 import { CONDITIONS, EXTERNAL_ENDPOINT, OBSERVED_GENERATION, POOL_FIELDS } from './fields.ts'
+import { POOL_NAME_MAX } from './limits.ts'
 import { column, integer, type Resource } from './schema.ts'
-import { NAME_RULES } from './zk-cluster.ts'
+import { NAME_RULES, nameLengthRule } from './zk-cluster.ts'
 
 export const ZK_OBSERVERS: Resource = {
   kind: 'ZkObservers',
@@ -12,7 +13,7 @@ export const ZK_OBSERVERS: Resource = {
   description:
     'A pool of observers for a ZkCluster in the same namespace. Observers serve clients, but ' +
     "don't vote. You can resize the pool with `kubectl scale` or an autoscaler.",
-  rules: NAME_RULES,
+  rules: [nameLengthRule(POOL_NAME_MAX), ...NAME_RULES],
   spec: {
     kind: 'object',
     name: 'ZkObserversSpec',

@@ -58,8 +58,7 @@ export async function reconcileAuth(
       [Annotation.authProblem]: problem,
       [Annotation.rootClosed]: String(isClosed),
     })
-    await applyChanged(ports.kube, wanted, written)
-    written = wanted
+    written = await applyChanged(ports.kube, cluster, wanted, written)
   }
   // Until a migration is finished, the way back must find the root as it was.
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'

@@ -1,9 +1,10 @@
 /** The Secret of a ZkUser and the ConfigMap of a ZkNode. */
 
 import type { Kind } from '../api/kinds.ts'
-import type { Manifest } from '../api/manifest.ts'
+import type { Labels, Manifest } from '../api/manifest.ts'
+import type { ZkCluster } from '../api/objects.ts'
 import { objectAt } from '../api/read.ts'
-import { Label } from '../desired/labels.ts'
+import { Annotation, givenLabels, givenLabelsRecord, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER } from '../desired/names.ts'
 import { no } from '../plan/finding.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
@@ -44,12 +45,17 @@ export async function getOwned(
   return found
 }
 
-/** Applies a Secret or ConfigMap, unless `found` has its data, annotations and owner already. */
+/**
+ * Applies a Secret or ConfigMap with the labels of the cluster's `spec.labels`, unless `found` has
+ * its data, labels, annotations and owner already. Returns what the object has afterwards.
+ */
 export async function applyChanged(
   kube: KubeApi,
-  wanted: Manifest,
+  cluster: ZkCluster,
+  manifest: Manifest,
   found: Manifest | undefined,
-): Promise<void> {
+): Promise<Manifest> {
+  const wanted = withGivenLabels(manifest, givenLabels(cluster.spec))
   const holds = (...path: readonly string[]): boolean => {
     const present = objectAt(found, ...path)
     return Object.entries(objectAt(wanted, ...path)).every(([key, value]) => present[key] === value)
@@ -57,5 +63,18 @@ export async function applyChanged(
   const keysOf = (object: unknown): number => Object.keys(objectAt(object, 'data')).length
   const hasOwner = found?.metadata.ownerReferences?.some(each => each.controller) === true
   const hasData = holds('data') && keysOf(found) === keysOf(wanted)
-  if (!hasOwner || !hasData || !holds('metadata', 'annotations')) await kube.apply(wanted)
+  const hasLabels =
+    holds('metadata', 'labels') &&
+    found?.metadata.annotations?.[Annotation.givenLabels] ===
+      wanted.metadata.annotations?.[Annotation.givenLabels]
+  const isCurrent = hasOwner && hasData && hasLabels && holds('metadata', 'annotations')
+  if (!isCurrent) await kube.apply(wanted)
+  return wanted
+}
+
+function withGivenLabels(manifest: Manifest, given: Labels): Manifest {
+  if (Object.keys(given).length === 0) return manifest
+  const labels = { ...given, ...manifest.metadata.labels }
+  const annotations = { ...manifest.metadata.annotations, ...givenLabelsRecord(given) }
+  return { ...manifest, metadata: { ...manifest.metadata, labels, annotations } }
 }

@@ -7,7 +7,7 @@ import { newPassword, reportNewPassword } from '../act/credentials.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
-import type { ObjectMeta } from '../api/objects.ts'
+import type { ObjectMeta, ZkCluster } from '../api/objects.ts'
 import { annotationOf } from '../api/read.ts'
 import type { PasswordSource } from '../api/types.ts'
 import { jaasSection } from '../desired/auth.ts'
@@ -80,6 +80,7 @@ export async function givenPassword(
 /** Keeps the Secret that has the name of the ZkUser. Throws NotReadyError or KubeError. */
 export async function generatedPassword(
   { kube, random }: PasswordPorts,
+  cluster: ZkCluster,
   user: ZkUser,
   username: string,
 ): Promise<string> {
@@ -97,7 +98,7 @@ export async function generatedPassword(
     type: 'Opaque',
     data: secretData({ ...login, 'jaas.conf': jaasSection('Client', Object.entries(login)) }),
   }
-  await applyChanged(kube, wanted, found)
+  await applyChanged(kube, cluster, wanted, found)
   const { kind, meta, status } = user
   if (status.secretName === meta.name && secretText(found, 'password') === undefined) {
     await reportNewPassword(kube, kind, meta, meta.name, 'clients must read the Secret again')

@@ -531,7 +531,7 @@ test('an object is applied again if it has a surplus key, other values or no own
     { metadata: { ...metadata, annotations: {} } },
   ]
   for (const [i, change] of changes.entries()) {
-    await applyChanged(kube, wanted, { ...wanted, ...change })
+    await applyChanged(kube, HEALTHY.cluster, wanted, { ...wanted, ...change })
     equal(mock.callCount(), i)
   }
 })

@@ -41,7 +41,7 @@ export async function judgeUsers(
     let problem: Finding | undefined
     try {
       const password = await (spec.password === undefined
-        ? generatedPassword(ports, user, name)
+        ? generatedPassword(ports, cluster, user, name)
         : givenPassword(ports, meta.namespace, cluster.meta, spec.password))
       if (password !== login?.password) {
         const since = nextRevision(before, nowMs)

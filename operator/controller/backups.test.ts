@@ -257,3 +257,31 @@ test('the archiver gets a new image only after all voters run it', async () => {
   )
   ok(await world.settle())
 })
+
+test('a restore finishes although an injected sidecar keeps its pod running', async () => {
+  const annotations = { 'proxy.istio.io/config': '{"holdApplicationUntilProxyStarts": true}' }
+  const world = new TestWorld(1, { backup, restore: {}, pod: { annotations } })
+  await run(world)
+  const job = () => world.kube.find('Job', 'zk-restore')
+  deepEqual(objectAt(job(), 'spec', 'template', 'metadata', 'annotations'), annotations)
+  const statusWith = (proxy: JsonObject, restore: JsonObject) => ({
+    phase: 'Running',
+    containerStatuses: [
+      { name: 'istio-proxy', restartCount: 1, state: proxy },
+      { name: 'restore', state: restore },
+    ],
+  })
+  const ended = { terminated: { exitCode: 0, message: '{"zxid":"0x7"}' } }
+  const pod = runPod(world, 'Job', 'zk-restore', statusWith(ended, { running: {} }))
+  await run(world)
+  equal(state(world, 'Ready'), 'False Restoring', "the sidecar's state says nothing")
+
+  world.kube.setStatus(pod, statusWith({ running: {} }, ended))
+  for (let i = 0; i < 10 && world.kube.find('StatefulSet', 'zk') === undefined; i++) {
+    await run(world, 1)
+  }
+  equal(world.kube.find('StatefulSet', 'zk')?.spec?.['replicas'], 1)
+  equal(job(), undefined, 'the pod must release the volume before the first voter needs it')
+  await run(world)
+  deepEqual([job(), textAt(world.cluster, 'status', 'restore', 'zxid')], [undefined, '0x7'])
+})

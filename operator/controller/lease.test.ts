@@ -21,7 +21,7 @@ class ManualTimers {
   /** When each holder must stop acting. */
   readonly #ends = new Map<string, { readonly atMs: number; readonly callback: () => void }>()
 
-  lease(holder: string): Lease {
+  lease(holder: string, labels: Readonly<Record<string, string>> = {}): Lease {
     const lease = new Lease({
       kube: this.kube,
       clock: { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs },
@@ -44,6 +44,7 @@ class ManualTimers {
       },
       namespace: 'zk-system',
       name: 'operator',
+      labels,
       holder,
       durationMs: 15_000,
       renewMs: RENEW_MS,
@@ -164,4 +165,15 @@ test('an operator that stops releases the lease', async () => {
   await first.stop()
   await timers.renew('b')
   deepEqual(timers.changes, ['a gained', 'b gained'])
+})
+
+test('the lease has its labels when it is created, and an existing one gets them', async () => {
+  const timers = new ManualTimers()
+  const labels = () => timers.kube.find('Lease', 'operator')?.metadata.labels
+  timers.lease('a', { team: 'search' })
+  await timers.renew('a')
+  deepEqual(labels(), { team: 'search' })
+  timers.kube.find('Lease', 'operator')!.metadata.labels = {}
+  for (let i = 0; i < 2; i++) await timers.renew('a')
+  deepEqual(labels(), { team: 'search' })
 })

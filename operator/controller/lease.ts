@@ -6,6 +6,7 @@
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { hasReason } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
+import type { Labels } from '../api/manifest.ts'
 import { numberAt, textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
@@ -17,6 +18,7 @@ interface LeaseOptions {
   readonly log: Log
   readonly namespace: string
   readonly name: string
+  readonly labels?: Labels
   /** This operator's identity: the name of its pod. */
   readonly holder: string
   readonly durationMs: number
@@ -96,7 +98,7 @@ export class Lease {
     const askedMs = clock.monotonicMs()
     const found = await this.#read()
     if (found === undefined) {
-      await kube.apply({ ...KINDS.lease, metadata: { name, namespace } })
+      await kube.apply({ ...KINDS.lease, metadata: { name, namespace, ...this.#labels() } })
       return
     }
     const owner = textAt(found, 'spec', 'holderIdentity') ?? ''
@@ -144,6 +146,13 @@ export class Lease {
       leaseDurationSeconds: Math.ceil(durationMs / 1000),
       renewTime: formatTime(clock.wallMs()).replace('Z', '.000000Z'),
     }
-    return kube.patch({ ...KINDS.lease, namespace, name }, { spec }, { uid, resourceVersion })
+    const patch = { metadata: this.#labels(), spec }
+    return kube.patch({ ...KINDS.lease, namespace, name }, patch, { uid, resourceVersion })
+  }
+
+  /** A policy that requires a label would otherwise refuse the lease, and no operator could act. */
+  #labels(): { readonly labels?: Labels } {
+    const { labels = {} } = this.#options
+    return Object.keys(labels).length === 0 ? {} : { labels }
   }
 }

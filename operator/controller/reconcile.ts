@@ -8,6 +8,7 @@ import { shedClients } from '../act/shed.ts'
 import { keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import { type Desired, desire } from '../desired/desired.ts'
+import { givenLabels } from '../desired/labels.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
 import { observe } from '../observe/observe.ts'
 import { observeSameNamed } from '../observe/same-named.ts'
@@ -235,7 +236,7 @@ async function tryToAct(
         `it took ${seconds} s to observe the cluster, and other members may be down by now`,
       )
     }
-    await act(ports, step, meta)
+    await act(ports, step, { ...meta, givenLabels: givenLabels(observed.cluster.spec) })
     return undefined
   } catch (error) {
     if (!(error instanceof KubeError) && !(error instanceof StepError)) throw error

@@ -228,7 +228,7 @@ for (const seed of seeds(4)) {
     const spec = { backup: BACKUP, observers: { ...SPEC.observers, membership } }
     const traffic = await crowded(LIMITS.nodes, spec, seed)
     const { world } = traffic
-    world.nodes.hasLocalVolumes = world.random.oneIn(2)
+    world.nodes.volumeScope = world.random.oneIn(2) ? 'node' : undefined
     for (let i = 0; i < 8; i++) {
       world.random.pick(EVENTS)(world)
       // The operator may be down for a while.

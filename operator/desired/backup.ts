@@ -21,13 +21,15 @@ import {
 import { Annotation, backupSelector, clusterSelector } from './labels.ts'
 import { manifest } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
-import { CONTAINER_SECURITY, securityContext, wantedImage } from './pod.ts'
+import { CONTAINER_SECURITY, podLabels, securityContext, wantedImage } from './pod.ts'
 import type { DesiredInput } from './settings.ts'
 import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
 /** The key of the operator's Secret with which it asks for copies. It is not the password. */
 export const TOKEN_KEY = 'server-jvmflags'
+
+export const RESTORE_CONTAINER = 'restore'
 
 interface Mount {
   readonly name: string
@@ -113,7 +115,7 @@ function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
 /** A pod that runs `zk` with the image, the user and the nodes of the members. */
 function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part, more: Part): Part {
   const { meta, spec } = input.cluster
-  const { nodeSelector, tolerations, priorityClassName, affinity } = spec.placement
+  const { nodeSelector, tolerations, affinity } = spec.placement
   const nodeAffinity = affinity?.['nodeAffinity']
   return {
     serviceAccountName: names.backup(meta.name),
@@ -124,7 +126,6 @@ function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part,
       imagePullSecrets: spec.imagePullSecrets,
       nodeSelector,
       tolerations,
-      priorityClassName,
     }),
     ...(nodeAffinity === undefined ? {} : { affinity: { nodeAffinity } }),
     containers: [
@@ -144,6 +145,10 @@ function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part,
     volumes: mounts.map(({ name, source }) => ({ name, ...source })),
     ...more,
   }
+}
+
+function priorityClass(name: string | undefined): Part {
+  return name === undefined || name === '' ? {} : { priorityClassName: name }
 }
 
 function account(input: DesiredInput, { serviceAccountAnnotations }: BackupDestination): Manifest {
@@ -270,10 +275,11 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     tls === undefined
       ? [{}, {}]
       : [{ hostname: name, subdomain: names.headless(meta.name) }, clusterSelector(meta.name)]
+  const priority = priorityClass(backup.priorityClassName ?? spec.placement.priorityClassName)
   const tolerations = [...(spec.placement.tolerations ?? []), ...SOON_ELSEWHERE]
   const template = {
     metadata: {
-      labels: { ...spec.pod.labels, ...asMember, ...selector },
+      labels: { ...podLabels(spec), ...asMember, ...selector },
       annotations: {
         ...spec.pod.annotations,
         ...kerberosAnnotations(kerberos),
@@ -281,7 +287,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
         [Annotation.applied]: contentHash(data),
       },
     },
-    spec: podSpec(input, [...own, ...mounts], container, { ...named, tolerations }),
+    spec: podSpec(input, [...own, ...mounts], container, { ...named, ...priority, tolerations }),
   }
   const replicas =
     input.facts.isStopped === true || input.facts.isArchiverDisplaced === true ? 0 : 1
@@ -336,12 +342,15 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
     source: { persistentVolumeClaim: { claimName } },
   }
   const template = {
-    metadata: { labels: { ...spec.pod.labels, ...backupSelector(meta.name, 'restore') } },
+    metadata: {
+      labels: { ...podLabels(spec), ...backupSelector(meta.name, 'restore') },
+      ...defined({ annotations: spec.pod.annotations }),
+    },
     spec: podSpec(
       input,
       [data, ...mounts],
-      { name: 'restore', args, env: [...env, ownerVariable(input)] },
-      { restartPolicy: 'OnFailure' },
+      { name: RESTORE_CONTAINER, args, env: [...env, ownerVariable(input)] },
+      { restartPolicy: 'OnFailure', ...priorityClass(spec.placement.priorityClassName) },
     ),
   }
   // A store may be away for any time.

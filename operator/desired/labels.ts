@@ -3,6 +3,7 @@
  * keep the labels that they were created with.
  */
 import type { Labels } from '../api/manifest.ts'
+import type { ZkClusterSpec } from '../api/types.ts'
 import { FIELD_MANAGER } from './names.ts'
 
 export const Label = {
@@ -42,6 +43,8 @@ export const Annotation = {
   movesTo: 'zkcluster.dev/moves-to',
   /** On a claim: the keys of its annotations that come from `storage.annotations`. */
   givenKeys: 'zkcluster.dev/given-annotations',
+  /** On a claim, Secret or ConfigMap: the keys of its labels that come from `spec.labels`. */
+  givenLabels: 'zkcluster.dev/given-labels',
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
   /** On kinds with a generation: the generation after the operator last applied the object. */
@@ -126,6 +129,23 @@ export function commonLabels(cluster: string): Labels {
     [Label.managedBy]: FIELD_MANAGER,
     [Label.cluster]: cluster,
   }
+}
+
+/**
+ * The labels of `spec.labels`, except for keys that the operator uses. Their absence matters too:
+ * `guardPods` protects the CA by a missing label, and Argo CD prunes claims with an instance label.
+ */
+export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Labels {
+  const own = commonLabels('')
+  const isFree = (key: string): boolean =>
+    !Object.hasOwn(own, key) && !key.startsWith('zkcluster.dev/')
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => isFree(key)))
+}
+
+/** The annotation that lists these labels, so that the operator can remove them later. */
+export function givenLabelsRecord(labels: Labels): Labels {
+  const keys = Object.keys(labels).sort()
+  return keys.length === 0 ? {} : { [Annotation.givenLabels]: keys.join(',') }
 }
 
 /** Labels of pods that serve clients of the whole cluster, not only of their pool. */

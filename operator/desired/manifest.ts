@@ -10,7 +10,7 @@ import {
   type Part,
 } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { Annotation, commonLabels } from './labels.ts'
+import { Annotation, commonLabels, givenLabels } from './labels.ts'
 import type { DesiredInput } from './settings.ts'
 
 export function ownerOf(kind: 'ZkCluster' | 'ZkObservers', meta: ObjectMeta): OwnerReference {
@@ -41,13 +41,13 @@ export function manifest(
   body: Part,
   extra: Extra = {},
 ): Manifest {
-  const { meta } = input.cluster
+  const { meta, spec } = input.cluster
   const draft: Manifest = {
     ...kind,
     metadata: {
       name,
       namespace: meta.namespace,
-      labels: { ...commonLabels(meta.name), ...extra.labels },
+      labels: { ...givenLabels(spec), ...commonLabels(meta.name), ...extra.labels },
       annotations: { ...extra.annotations },
       ownerReferences: [extra.owner ?? ownerOf('ZkCluster', meta)],
     },

@@ -7,11 +7,12 @@ import type { Labels, Part } from '../api/manifest.ts'
 import { POD_SECURITY } from '../api/pod-fields.ts'
 import { DEFAULT_SIZE } from '../api/storage-fields.ts'
 import type { Placement, Probe, ZkClusterSpec } from '../api/types.ts'
+import { affinityOf } from './affinity.ts'
 import { authMounts, authVolumes } from './auth.ts'
 import { dashboardMounts, dashboardVolumes } from './dashboard.ts'
 import { environment } from './environment.ts'
 import { kerberosAnnotations, kerberosMounts, kerberosVolumes } from './kerberos.ts'
-import { Annotation, ZONE_LABEL } from './labels.ts'
+import { Annotation, givenLabels, ZONE_LABEL } from './labels.ts'
 import { type ClaimVolume, names, type PortName, volumeName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 import { tlsMountPath, tlsSecretsOf } from './tls.ts'
@@ -41,7 +42,7 @@ export function podTemplate(pod: PodInput): Part {
   const clientTls = spec.tls?.clients
   return {
     metadata: {
-      labels: { ...spec.pod.labels, ...pod.labels, ...pod.selector },
+      labels: { ...podLabels(spec), ...spec.pod.memberLabels, ...pod.labels, ...pod.selector },
       annotations: {
         ...spec.pod.annotations,
         [Annotation.credentials]: pod.input.facts.credentialsUid,
@@ -64,12 +65,17 @@ export function podTemplate(pod: PodInput): Part {
       terminationGracePeriodSeconds: spec.pod.terminationGracePeriodSeconds,
       securityContext: securityContext(pod.input),
       ...defined({ imagePullSecrets: spec.imagePullSecrets }),
-      ...scheduling(pod.placement, pod.selector),
+      ...scheduling(pod),
       ...defined({ initContainers: spec.pod.initContainers }),
       containers: [container(pod), ...(spec.pod.sidecars ?? [])],
       volumes: volumes(pod),
     },
   }
+}
+
+/** The user's labels for every pod: members, the archiver and the restore. */
+export function podLabels(spec: ZkClusterSpec): Labels {
+  return { ...givenLabels(spec), ...spec.pod.labels }
 }
 
 const USERS: readonly string[] = ['runAsUser', 'runAsGroup', 'fsGroup']
@@ -173,30 +179,16 @@ function volumes(pod: PodInput): readonly Part[] {
 }
 
 /** Spreads the members of a group over nodes and zones. Other pods do not matter. */
-function scheduling(placement: Placement, selector: Labels): Part {
+function scheduling({ input, set, placement, selector }: PodInput): Part {
+  const isPostponed = input.facts.postponedSeparations?.has(set) === true
   return defined({
     nodeSelector: placement.nodeSelector,
     tolerations: placement.tolerations,
     priorityClassName: placement.priorityClassName,
-    affinity: placement.affinity ?? antiAffinity(placement, selector),
+    affinity: isPostponed ? placement.affinity : affinityOf(placement, selector),
     topologySpreadConstraints:
       placement.topologySpreadConstraints ?? zoneSpread(placement, selector),
   })
-}
-
-function antiAffinity({ separateNodes }: Placement, selector: Labels): Part | undefined {
-  if (separateNodes === 'Off') return undefined
-  const term = {
-    labelSelector: { matchLabels: selector },
-    topologyKey: 'kubernetes.io/hostname',
-  }
-  return separateNodes === 'Required'
-    ? { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } }
-    : {
-        podAntiAffinity: {
-          preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: term }],
-        },
-      }
 }
 
 function zoneSpread({ separateZones }: Placement, selector: Labels): readonly Part[] | undefined {
@@ -212,7 +204,8 @@ function zoneSpread({ separateZones }: Placement, selector: Labels): readonly Pa
 }
 
 /** The template of a volume claim. */
-export function claimTemplate(spec: ZkClusterSpec, volume: ClaimedVolume, labels: Labels): Part {
+export function claimTemplate(spec: ZkClusterSpec, volume: ClaimedVolume, selector: Labels): Part {
+  const labels = { ...volume.givenLabels, ...selector }
   const name = volumeName(spec, volume.name)
   const metadata = defined({ name, labels, annotations: volume.annotations })
   return { ...KINDS.claim, metadata, spec: claimSpec(volume) }
@@ -231,6 +224,7 @@ export interface ClaimedVolume {
   readonly size: string
   readonly storageClassName?: string | undefined
   readonly annotations?: Labels | undefined
+  readonly givenLabels?: Labels | undefined
   readonly restoreFrom?: string
 }
 
@@ -238,7 +232,12 @@ export interface ClaimedVolume {
 export function claimedVolumes(spec: ZkClusterSpec): readonly ClaimedVolume[] {
   const { ephemeral, data, log } = spec.storage
   if (ephemeral) return []
-  const common = { size: DEFAULT_SIZE, annotations: claimAnnotations(spec) }
+  const labels = givenLabels(spec)
+  const common = {
+    size: DEFAULT_SIZE,
+    annotations: claimAnnotations(spec),
+    givenLabels: Object.keys(labels).length === 0 ? undefined : labels,
+  }
   return [
     { name: 'data' as const, ...common, ...data },
     ...(log === undefined ? [] : [{ name: 'log' as const, ...common, ...log }]),

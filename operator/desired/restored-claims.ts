@@ -27,7 +27,7 @@ function firstClaim(
   const metadata = {
     name: names.claim(volumeName(cluster.spec, volume.name), podName(names.voters(name), 0)),
     namespace,
-    labels: { ...voterSelector(name) },
+    labels: { ...volume.givenLabels, ...voterSelector(name) },
     annotations: { ...volume.annotations, [Annotation.restored]: uid, ...annotations },
   }
   return { ...KINDS.claim, metadata, spec: { ...claimSpec(volume), ...more } }

@@ -3,6 +3,7 @@
 import { defined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
+import { SERVICE_NAME_MAX } from '../api/limits.ts'
 import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
 import type { ClientService, HeadlessService, MemberServices, ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector, Label, poolSelector, Role, servingSelector } from './labels.ts'
@@ -45,9 +46,12 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   if (spec.adoptFrom !== 'Pravega') return []
   const selector = servingSelector(meta.name)
   const all = { client: servicePorts(spec, undefined), 'admin-server': [port('admin')] }
-  return Object.entries(all).map(([suffix, ports]) =>
-    manifest(input, KINDS.service, `${meta.name}-${suffix}`, { spec: { selector, ports } }),
-  )
+  return Object.entries(all).flatMap(([suffix, ports]) => {
+    const name = `${meta.name}-${suffix}`
+    // Pravega's operator couldn't create a Service with such a name either.
+    if (name.length > SERVICE_NAME_MAX) return []
+    return manifest(input, KINDS.service, name, { spec: { selector, ports } })
+  })
 }
 
 /** Those of `spec.extraServices`, except names that the cluster has anyway. */

@@ -57,6 +57,8 @@ export interface Facts {
   readonly isStopped?: boolean
   /** The archiver must not run for now, because a voter needs its room. */
   readonly isArchiverDisplaced?: boolean
+  /** The StatefulSets whose pods don't get the anti-affinity of `separateNodes` yet. */
+  readonly postponedSeparations?: ReadonlySet<string>
   /** Absent: the cluster has no old members. */
   readonly migration?: MigrationRecord | undefined
 }

@@ -18,12 +18,14 @@ test('every variable reaches its setting', () => {
     ZKCLUSTER_HEALTH_PORT: '1',
     ZKCLUSTER_METRICS_PORT: '2',
     ZKCLUSTER_RATE: '3',
+    ZKCLUSTER_LEASE_LABELS: 'team=a,example.com/empty=',
     LOG_LEVEL: 'warn',
   })
   partialDeepStrictEqual(found, {
     settings: { image: 'node:1', operatorNamespace: 'system', clusterDomain: 'k8s.example' },
     podName: 'first',
     namespaces: ['a', 'b'],
+    leaseLabels: { team: 'a', 'example.com/empty': '' },
     healthPort: 1,
     metricsPort: 2,
     ratePerSecond: 3,

@@ -1,5 +1,6 @@
 /** The operator's settings, from environment variables. */
 import { hostname } from 'node:os'
+import type { Labels } from '../api/manifest.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
 
 export interface Environment {
@@ -9,6 +10,7 @@ export interface Environment {
   readonly podName: string
   /** Of the operators with the same lease name in a namespace, one acts. */
   readonly leaseName: string
+  readonly leaseLabels: Labels
   readonly healthPort: number
   readonly metricsPort: number
   readonly logLevel: string
@@ -38,6 +40,7 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
       .map(name => name.trim()),
     podName: text('POD_NAME', hostname()),
     leaseName: text('ZKCLUSTER_LEASE', 'zkcluster-operator'),
+    leaseLabels: labels('ZKCLUSTER_LEASE_LABELS', text('ZKCLUSTER_LEASE_LABELS', '')),
     healthPort: port('ZKCLUSTER_HEALTH_PORT', text('ZKCLUSTER_HEALTH_PORT', '8081')),
     metricsPort: port('ZKCLUSTER_METRICS_PORT', text('ZKCLUSTER_METRICS_PORT', '8080')),
     logLevel: text('LOG_LEVEL', 'info'),
@@ -45,6 +48,17 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
     detectsOpenShift: env['ZKCLUSTER_GIVES_USERS'] === 'auto',
     ratePerSecond: rate('ZKCLUSTER_RATE', text('ZKCLUSTER_RATE', '10')),
   }
+}
+
+function labels(name: string, value: string): Labels {
+  const pairs = value.split(',').filter(pair => pair !== '')
+  return Object.fromEntries(
+    pairs.map(pair => {
+      const [, key, text = ''] = /^([^=]+)=([^=]*)$/.exec(pair) ?? []
+      if (key === undefined) throw new Error(`${name}=${value}: expected key=value,key=value`)
+      return [key, text]
+    }),
+  )
 }
 
 function port(name: string, value: string): number {

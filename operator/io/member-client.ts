@@ -17,6 +17,7 @@ import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Mode } from '../../lib/wire/srvr.ts'
+import { objectAt } from '../api/read.ts'
 import type {
   Credentials,
   DiskAnswer,
@@ -172,6 +173,7 @@ export function answerOf(
     loginRevision: asNumber(pod['loginRevision']),
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
+    ...failedLookupsOf(pod),
     // The rest is a command for members on machines.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
@@ -179,6 +181,13 @@ export function answerOf(
     setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
   }
+}
+
+function failedLookupsOf(pod: Answer): Pick<MemberAnswer, 'failedLookups'> {
+  const found = Object.entries(objectAt(pod, 'failedLookups')).flatMap(([host, code]) =>
+    typeof code === 'string' ? [[host, code] as const] : [],
+  )
+  return found.length === 0 ? {} : { failedLookups: Object.fromEntries(found) }
 }
 
 function loadOf(monitor: Answer): MemberLoad | undefined {

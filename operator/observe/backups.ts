@@ -8,12 +8,13 @@ import type { ZkBackup, ZkCluster } from '../api/objects.ts'
 import { conditionOf, controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import type { RestoreStatus } from '../api/types.ts'
+import { RESTORE_CONTAINER } from '../desired/backup.ts'
 import { Label, Role } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedArchiver, ObservedBackups, ObservedRestore } from '../ports/observed.ts'
-import { lastEndOf, podProblem } from './pods.ts'
+import { lastEndOf, podProblem, priorityOf } from './pods.ts'
 import { newestWarning } from './refusals.ts'
 import { readBackup } from './resources.ts'
 
@@ -94,7 +95,12 @@ async function observeArchiver(
   return {
     pods: pods
       .filter(each => !['Failed', 'Succeeded'].includes(textAt(each, 'status', 'phase') ?? ''))
-      .map(({ metadata: { name, uid }, spec }) => ({ name, uid, node: textAt(spec, 'nodeName') })),
+      .map(each => ({
+        name: each.metadata.name,
+        uid: each.metadata.uid,
+        node: textAt(each, 'spec', 'nodeName'),
+        priority: priorityOf(each),
+      })),
     image: textAt(container, 'image'),
     address,
     answer,
@@ -108,20 +114,33 @@ async function observeRestore(
   pods: readonly LiveObject[],
 ): Promise<ObservedRestore> {
   const own = pods.filter(each => job !== undefined && controllerUid(each) === job.metadata.uid)
-  const done = own.find(each => textAt(each, 'status', 'phase') === 'Succeeded')
+  const done = own.find(hasRestored)
   const [pod] = own
-  const [container] = listAt(done ?? pod, 'status', 'containerStatuses')
+  const container = restoreContainer(done ?? pod)
   const isComplete = done !== undefined || conditionOf(job, 'Complete')?.['status'] === 'True'
   const refusal =
     job && !pod && !isComplete ? await newestWarning(kube, [job], 'FailedCreate', 0) : undefined
   return {
     hasPod: pods.length > 0,
+    isLingering: done !== undefined && textAt(done, 'status', 'phase') !== 'Succeeded',
     result: isComplete ? resultIn(textAt(container, 'state', 'terminated', 'message')) : undefined,
     // Between two failures the container runs, and its pod is Ready.
     problem:
       pod === undefined ? refusal : ((await notRunningReason(kube, pod)) ?? lastEndOf(container)),
     hasFailed: refusal !== undefined || (numberAt(container, 'restartCount') ?? 0) > 0,
   }
+}
+
+/** A service mesh may have added other containers to the pod. */
+function restoreContainer(pod: LiveObject | undefined): Json | undefined {
+  const all = listAt(pod, 'status', 'containerStatuses')
+  return all.find(each => textAt(each, 'name') === RESTORE_CONTAINER)
+}
+
+/** An injected sidecar never ends, so the pod may still be running after the restore. */
+function hasRestored(pod: LiveObject): boolean {
+  const exitCode = numberAt(restoreContainer(pod), 'state', 'terminated', 'exitCode')
+  return exitCode === 0 || textAt(pod, 'status', 'phase') === 'Succeeded'
 }
 
 /** The report of `zk restore`. It is lost if the pod was deleted. */

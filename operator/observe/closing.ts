@@ -1,5 +1,5 @@
-/** Nodes that accept no new pods and will soon be drained. */
-import { booleanAt, listAt, textAt } from '../api/read.ts'
+/** Nodes that accept no new pods, because they have failed or will soon be drained. */
+import { booleanAt, conditionOf, listAt, textAt } from '../api/read.ts'
 
 /**
  * Taints of programs that are about to drain a node. Autoscalers do not cordon. The taint of a
@@ -21,4 +21,9 @@ export function isClosing(node: unknown): boolean {
     const key = textAt(taint, 'key') ?? ''
     return TAINTS.includes(key) || key.startsWith(TAINT_FAMILY)
   })
+}
+
+/** Whether the node is not ready, or doesn't report to the API server. */
+export function isDown(node: unknown): boolean {
+  return (conditionOf(node, 'Ready')?.['status'] ?? 'True') !== 'True'
 }

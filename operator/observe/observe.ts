@@ -6,7 +6,7 @@ import { membershipIn } from '../../lib/wire/config-string.ts'
 import { KINDS } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
-import { conditionOf, controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
+import { controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Label, ZONE_LABEL } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
@@ -23,9 +23,11 @@ import type {
 } from '../ports/observed.ts'
 import type { Pki } from '../ports/pki.ts'
 import { observeBackups } from './backups.ts'
+import { budgetConflict } from './budgets.ts'
 import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
-import { isClosing } from './closing.ts'
+import { isClosing, isDown } from './closing.ts'
+import { withDnsProblems } from './dns.ts'
 import { judgeLeaders } from './leaders.ts'
 import { observeLogins } from './logins.ts'
 import { askMember } from './members.ts'
@@ -36,6 +38,7 @@ import { isPoolEdited, readCluster, readPool } from './resources.ts'
 import { withSizes } from './sizes.ts'
 import { configMapsOfRevision, readObject, readService, readStatefulSet } from './stateful-sets.ts'
 import { observeSecrets, withSecrets } from './tls.ts'
+import { withUnscheduled } from './unscheduled.ts'
 
 interface ObservePorts {
   readonly kube: KubeApi
@@ -46,7 +49,7 @@ interface ObservePorts {
 }
 
 /** Kinds of which the operator only needs the hash. */
-const APPLIED_KINDS = ['account', 'service', 'configMap', 'budget', 'networkPolicy'] as const
+const APPLIED_KINDS = ['account', 'service', 'configMap', 'networkPolicy'] as const
 
 /** Undefined if the cluster does not exist. Rejects with KubeError if Kubernetes cannot be read. */
 export async function observe(
@@ -58,15 +61,17 @@ export async function observe(
   const found = await kube.get({ ...KINDS.cluster, namespace, name })
   if (found === undefined) return undefined
   const selector = `${Label.cluster}=${name}`
-  const [pools, sets, pods, claims, secret, ...applied] = await Promise.all([
+  const [pools, sets, pods, claims, secret, budgets, ...applied] = await Promise.all([
     kube.list(KINDS.pool, namespace, ''),
     kube.list(KINDS.statefulSet, namespace, selector),
     kube.list(KINDS.pod, namespace, selector),
     kube.list(KINDS.claim, namespace, selector),
     kube.get({ ...KINDS.secret, namespace, name: names.secret(name) }),
+    kube.list(KINDS.budget, namespace, ''),
     ...APPLIED_KINDS.map(kind => kube.list(KINDS[kind], namespace, selector)),
   ])
-  const others = applied.flat()
+  const ownBudgets = budgets.filter(({ metadata }) => metadata.labels?.[Label.cluster] === name)
+  const others = [...applied.flat(), ...ownBudgets]
   const ensembleMap = mapOf(others, [names.ensemble(name)])
   const cluster = withFirstId(readCluster(found), { sets, pods, claims, ensembleMap })
   const ownPools = pools
@@ -108,8 +113,9 @@ export async function observe(
         .filter(object => object.kind === 'Service')
         .map(object => [object.metadata.name, readService(object)]),
     ),
-    pods: seen.map(pod => withSecrets(withWarnings(pod, pending), secrets)),
+    pods: withDnsProblems(seen.map(pod => withSecrets(withWarnings(pod, pending), secrets))),
     refusedPods: refusals,
+    budgetConflict: budgetConflict(budgets, pods),
     claims: ownClaims,
     missingClass: await observeStorageClasses(kube, cluster, ownClaims),
     secrets,
@@ -124,7 +130,8 @@ export async function observe(
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
     ...judgeLeaders(cluster, seen, membershipIn(startListOf(ensembleMap))),
   }
-  return await withDisks(ports, await withMigration(ports, observed, ensembleMap))
+  const migrating = await withMigration(ports, observed, ensembleMap)
+  return await withDisks(ports, await withUnscheduled(kube, migrating, pods, claims))
 }
 
 /** Asks the voters what their disks hold, if an administrator may have to decide between them. */
@@ -234,6 +241,7 @@ async function observePods(
       return {
         ...pod,
         isNodeClosed: node?.isClosed,
+        isNodeDown: node?.problem !== undefined,
         zone: node?.zone,
         nodeAddress: node?.address,
         // An unreachable node does not report the state of its containers.
@@ -269,8 +277,7 @@ async function observeNodes(
 }
 
 function nodeProblem(name: string, node: LiveObject | undefined): string | undefined {
-  const status = conditionOf(node, 'Ready')?.['status']
-  return status === undefined || status === 'True' ? undefined : `its node ${name} is not ready`
+  return isDown(node) ? `its node ${name} is not ready` : undefined
 }
 
 /** The address that is most likely to be reachable from outside. */

@@ -41,6 +41,7 @@ export function readPod(
     revision: metadata.labels?.['controller-revision-hash'],
     address: textAt(object, 'status', 'podIP'),
     node: textAt(object, 'spec', 'nodeName'),
+    priority: priorityOf(object),
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     problem: podProblem(object),
     crashedMs: crashedMs(object),
@@ -48,6 +49,11 @@ export function readPod(
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
     ...readSetup(object),
   }
+}
+
+/** Kubernetes fills in the priority from the pod's PriorityClass. */
+export function priorityOf(pod: unknown): number {
+  return numberAt(pod, 'spec', 'priority') ?? 0
 }
 
 /** The init container of Velero's file-system restore, and its former name. */
@@ -69,11 +75,13 @@ function setOfOrphan(name: string): string {
 /** `pod` is a pod or the template of a set. */
 export function readSetup(pod: unknown): PodSetup {
   const member = listAt(pod, 'spec', 'containers').find(each => textAt(each, 'name') === CONTAINER)
+  const affinity = objectAt(pod, 'spec', 'affinity')
   return {
     image: textAt(member, 'image'),
     restartedAt: textAt(pod, 'metadata', 'annotations', Annotation.restartedAt),
     restartAsked: textAt(pod, 'metadata', 'annotations', Annotation.restartAsked),
     footprint: readFootprint(pod),
+    affinity: Object.keys(affinity).length === 0 ? undefined : affinity,
     configMaps: listAt(pod, 'spec', 'volumes')
       .map(volume => textAt(volume, 'configMap', 'name'))
       .filter(name => name !== undefined),

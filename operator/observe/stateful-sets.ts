@@ -6,7 +6,7 @@ import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { Annotation, COUNTED_KINDS, Label, Role } from '../desired/labels.ts'
+import { Annotation, COUNTED_KINDS, givenLabels, Label, Role } from '../desired/labels.ts'
 import { FIELD_MANAGER, ordinalOf, volumeName, voterId } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type {
@@ -31,7 +31,20 @@ export function readObject(object: LiveObject): ObservedObject {
     controllerUid: controller?.uid,
     controller: controller && shortKey(controller),
     isManaged: object.metadata.labels?.[Label.managedBy] === FIELD_MANAGER,
+    ...readGivenLabels(object),
   }
+}
+
+/** The labels that the object's annotation lists. A label that has been removed is empty. */
+function readGivenLabels(object: LiveObject): { readonly givenLabels?: Labels } {
+  const keys = annotationOf(object, Annotation.givenLabels)?.split(',')
+  const valueOf = (key: string): string => textAt(object, 'metadata', 'labels', key) ?? ''
+  return keys ? { givenLabels: Object.fromEntries(keys.map(key => [key, valueOf(key)])) } : {}
+}
+
+function templateLabels(template: unknown): Labels | undefined {
+  const labels = givenLabels({ labels: objectAt(template, 'metadata', 'labels') as Labels })
+  return Object.keys(labels).length === 0 ? undefined : labels
 }
 
 /** Comparing specs would not work: the API server adds defaults and rewrites fields. */
@@ -52,7 +65,7 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
     const size = textAt(template, 'spec', 'resources', 'requests', 'storage')
     const volume = name === 'data' ? name : 'log'
     if (size !== undefined) claimSizes.set(volume, size)
-    claimSettings.set(volume, readSettings(template))
+    claimSettings.set(volume, { ...readSettings(template), givenLabels: templateLabels(template) })
   }
   return {
     ...readObject(object),
@@ -104,6 +117,7 @@ export function readClaim(
       name: metadata.name,
       uid: metadata.uid,
       ...readSettings(object),
+      ...readGivenLabels(object),
       volume,
       ordinal,
       id: voterId(cluster, ordinal),

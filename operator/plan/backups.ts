@@ -39,8 +39,7 @@ function own(
  */
 export const restoreBackup: Rule = ({ observed, desired }) => {
   const { cluster, claims, backups } = observed
-  const hasBegun = own(observed, KINDS.configMap, names.ensemble(cluster.meta.name)) !== undefined
-  if (hasBegun || hasMembers(observed)) return undefined
+  if (hasBegun(observed) || hasMembers(observed)) return undefined
   const [wanted, objects, { restore }] = [
     claimForBackup(desired.input),
     desired.restore,
@@ -97,6 +96,24 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     }
   }
   return applyOutdated(observed, [objects.account, objects.job]) ?? awaitJob(observed)
+}
+
+/**
+ * A sidecar of a service mesh keeps the Job's pod running, and with it the volume attached, which
+ * the first voter may need on another node. The Job is the record of the restore until the
+ * ensemble's ConfigMap and the status exist, so it is removed only then.
+ */
+export const endLingeringRestore: Rule = ({ observed }) => {
+  const { cluster, backups } = observed
+  if (backups.restore?.isLingering !== true || cluster.status.restore === undefined)
+    return undefined
+  const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
+  if (job === undefined || !hasBegun(observed)) return undefined
+  return { step: 'remove', object: job, message: 'the restore is complete: stopping its sidecars' }
+}
+
+function hasBegun(observed: Observed): boolean {
+  return own(observed, KINDS.configMap, names.ensemble(observed.cluster.meta.name)) !== undefined
 }
 
 function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined {

@@ -1,4 +1,4 @@
-/** Brings the StorageClass and the annotations of the spec to the claims and their templates. */
+/** Brings the spec's StorageClass, annotations and labels to the claims or their templates. */
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import { canonical } from '../api/manifest.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -87,7 +87,8 @@ export const renewClaimTemplates: Rule = world => {
 
 /** Whether the claim templates differ from the spec: in this field, or in any beside the size. */
 export function isTemplateOld(observed: Observed, field?: keyof ClaimSettings): boolean {
-  const fields = field === undefined ? (['storageClassName', 'annotations'] as const) : [field]
+  const all = ['storageClassName', 'annotations', 'givenLabels'] as const
+  const fields = field === undefined ? all : [field]
   const templates = voterSetOf(observed)?.claimSettings
   return claimedVolumes(observed.cluster.spec).some(volume => {
     const template = templates?.get(volume.name)

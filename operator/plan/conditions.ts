@@ -9,6 +9,7 @@ import type { Condition } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
+import { budgetFinding } from './budgets.ts'
 import { ageMs, lastCondition } from './clocks.ts'
 import { spaceShortage } from './disk-space.ts'
 import { type Finding, no, unknown, yes } from './finding.ts'
@@ -25,6 +26,7 @@ import { unsupportedFields } from './old-members.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
 import { deletedClaims, isLate, lostDisks, lostText } from './repair.ts'
+import { postponedSeparationText } from './separation.ts'
 import { setAsideData } from './set-aside.ts'
 import { sharedPlace } from './spread.ts'
 import { reasonOf, SETTLED } from './steps.ts'
@@ -133,6 +135,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (stale.length > 0) {
       return no('RestartNeeded', `members with an older configuration: ${names(stale)}`)
     }
+    const shared = postponedSeparationText(observed, desired.input.facts.postponedSeparations)
+    if (shared !== undefined) return no('NodeShared', shared)
     const unsupported = unsupportedFields(observed)
     if (unsupported !== undefined) return no('MemberTooOld', unsupported)
     const reading = observed.pods.filter(
@@ -221,6 +225,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
           `${pod.name}: ${pod.answer?.memoryProblem}; see docs/troubleshooting/memory.md`,
         )
   },
+  BudgetConflict: budgetFinding,
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
     if (split !== undefined) return yes('TwoEnsembles', split)
@@ -312,7 +317,8 @@ function membersText(observed: Observed): string {
   const pods = voterPods(observed).map(pod => {
     const { answer } = pod
     if (answer === undefined) return `${pod.name} does not answer${problemSuffix(pod)}`
-    return `${pod.name} ${answer.role}${answer.zxid < 0n ? '' : ` at ${hex(answer.zxid)}`}`
+    const zxid = answer.zxid < 0n ? '' : ` at ${hex(answer.zxid)}`
+    return `${pod.name} ${answer.role}${zxid}${problemSuffix(pod)}`
   })
   const set = voterSetOf(observed)
   const refusal = set === undefined ? undefined : refusedPod(observed, set)

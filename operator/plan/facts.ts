@@ -15,6 +15,7 @@ import { memberTlsOf } from './member-tls.ts'
 import { waitingForRoom } from './no-room.ts'
 import { restartAsked, restartsOf } from './restarts.ts'
 import { roomLimit } from './room.ts'
+import { postponedSeparations } from './separation.ts'
 import { clientTlsOf } from './tls-secrets.ts'
 import { isOlder } from './versions.ts'
 import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './world.ts'
@@ -37,6 +38,8 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
 
 function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   const auth = authOf(observed)
+  const held = heldImage(observed, settings)
+  const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
     // In an ensemble restored from a snapshot, a voter with an empty disk has lost it.
     firstStartUntil:
@@ -46,7 +49,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     migration: observed.migration?.record,
     startList: startList(observed, settings),
     credentialsUid: observed.credentialsUid ?? '',
-    heldImage: heldImage(observed, settings),
+    heldImage: held,
+    postponedSeparations: postponedSeparations(observed, image),
     memberTls: memberTlsOf(observed),
     // Members first stop using passwords with each other: they can have only one JAAS file.
     kerberos: memberStage(auth) === undefined ? kerberosOf(observed) : undefined,

@@ -8,7 +8,7 @@ import type { DrainStatus } from '../api/types.ts'
 import { type AutoscalingStatus } from '../api/types.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { Observed, Unscheduled } from '../ports/observed.ts'
 import { autoscalingStatus, nextLookMs } from './autoscale.ts'
 import { clientGroups } from './demand.ts'
 import { drainOf, keptReplicas } from './drain-observers.ts'
@@ -49,8 +49,16 @@ import {
 const DYNAMIC = { membership: 'Dynamic' }
 const IDLE = all(load('all', {}), answer('all', { connections: 0 }))
 const MI = 2 ** 20
+const unscheduled = (place: number, more: Partial<Unscheduled> = {}) => {
+  const usual = { isNominated: false, preemptsBelow: 0, isStranded: false }
+  return pod(place, { unscheduled: { ...usual, usableNodes: new Set(['a', 'b', 'n']), ...more } })
+}
 const noRoom = (place: number) =>
-  all(down(place), pod(place, { problem: NO_CPU, node: undefined, address: undefined }))
+  all(
+    down(place),
+    pod(place, { problem: NO_CPU, node: undefined, address: undefined }),
+    unscheduled(place),
+  )
 const leaderAt = (utilizationPercent: number, treeBytes: number) =>
   load(0, { utilizationPercent, treeBytes })
 const run = (replicas: number) => `run ${replicas} of p-observers`
@@ -528,7 +536,11 @@ test('only pods whose place a voter could take give way', () => {
     pools: [testPool('a', { dedicated: true }, 40).resource, ...observed.pools],
   })
   assertCases(observed => roomStatus(observed)?.limits?.map(each => each.replicas), [crowded], {
-    'the last one is on a cordoned node': [[0, 1], pod(4, { isNodeClosed: true })],
+    'the last one is in another zone': [[0, 1], unscheduled(2, { usableNodes: new Set(['a']) })],
+    'the last one is left to the scheduler': [[0, 1], pod(4, { priority: -1 })],
+    'the voter outranks all': [NOTHING, unscheduled(2, { preemptsBelow: 1 })],
+    'the scheduler is preempting a pod': [NOTHING, unscheduled(2, { isNominated: true })],
+    "the voter's zone is lost": [NOTHING, noRoom(4), unscheduled(2, { isStranded: true })],
     'a waiting archiver': [[2, 0], archiverWith({ problem: NO_CPU })],
     'a restart beside running pods': [NOTHING, stopping],
     'a restart beside waiting pods': [[0, 1], stopping, noRoom(3), noRoom(4)],

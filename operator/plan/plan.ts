@@ -5,7 +5,7 @@ import { beginMigration, migrate, reportLateMigration, reportMigration } from '.
 import type { Observed } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
 import { awaitLogins, reportAuth } from './auth.ts'
-import { archiver, restoreBackup } from './backups.ts'
+import { archiver, endLingeringRestore, restoreBackup } from './backups.ts'
 import { awaitCertificates, certificates, reportCertificates } from './certificates.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
 import {
@@ -25,6 +25,7 @@ import {
 import { reportLittleRoom } from './disk-space.ts'
 import { extraServices, reportForeignServices } from './extra-services.ts'
 import { type Gate, gate } from './gate.ts'
+import { labelObjects } from './given-labels.ts'
 import { grow, join } from './grow.ts'
 import { configRefused, downgrade } from './held-values.ts'
 import { reportObserversWithoutKerberos } from './kerberos.ts'
@@ -105,11 +106,13 @@ const PREPARE: Rules = {
   credentials: always(credentials),
   certificates: outsideMigration(certificates, { skippable: hasMembers }),
   awaitEarlierCluster: always(awaitEarlierCluster),
+  labelObjects: always(labelObjects, { skippable: hasMembers }),
   deleteUnboundClaims: always(deleteUnboundClaims),
   refuseMovedLog: always(refuseMovedLog),
   restore: always(restore),
   restoreBackup: always(restoreBackup),
   foundation: always(foundation),
+  endLingeringRestore: always(endLingeringRestore),
   extras: always(extras, { skippable: hasMembers }),
   awaitSecrets: always(awaitSecrets),
   awaitLogins: always(awaitLogins),

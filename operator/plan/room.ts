@@ -2,8 +2,11 @@
  * Voters come first: observers and the archiver must not keep a voter from running.
  *
  * While a voter has no node, pods that are waiting for room are withdrawn, so that they can't take
- * its place. If that isn't enough, autoscaled observers stop one by one, and the archiver stops
- * last. All of them come back as soon as the voter has a node, and wait for room themselves.
+ * its place. Running pods are best left to the scheduler, which preempts exactly the right one if
+ * the voters have a higher priority. The operator stops only those that the scheduler never would:
+ * pods that use up a quota, and pods of at least the voter's priority on a node that the voter can
+ * use. Autoscaled observers stop one by one, and the archiver stops last. All of them come back as
+ * soon as the voter has a node, and wait for room themselves.
  *
  * Only the scheduler knows whether a pod fits, so this is an attempt that may fail. Then the pods
  * come back too: a voter that fits nowhere must not end the backups. `status.room` is the only
@@ -15,7 +18,7 @@ import { POOLS_MAX } from '../api/limits.ts'
 import { formatTime } from '../api/time.ts'
 import type { RoomLimit, RoomStatus } from '../api/types.ts'
 import { names, podName } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { Observed, Unscheduled } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
 import { podsOf } from './demand.ts'
 import { fixedReplicas, problemOf, shortageIn, waitingForRoom } from './no-room.ts'
@@ -32,6 +35,7 @@ interface WaitingVoter {
   readonly name: string
   readonly problem: string | undefined
   readonly situation: string
+  readonly unscheduled: Unscheduled | undefined
 }
 
 /** An observer or the archiver. */
@@ -39,7 +43,7 @@ interface Rival {
   readonly name: string
   readonly ordinal: number
   readonly node: string | undefined
-  readonly isNodeClosed?: boolean | undefined
+  readonly priority?: number | undefined
 }
 
 /** The StatefulSet of a pool, or the Deployment of the archiver. */
@@ -114,7 +118,10 @@ function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus):
   return pausedMs >= Math.min(RETRY_MS.max, Math.max(RETRY_MS.first, triedMs))
 }
 
-/** A voter that is stopping counts already, because its place is about to become free. */
+/**
+ * A voter that is stopping counts already, because its place is about to become free. A voter that
+ * is tied to a failed node or zone doesn't count, because room elsewhere wouldn't help it.
+ */
 function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   const set = voterSetOf(observed)
   if (set === undefined) return []
@@ -122,9 +129,11 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   return all.flatMap(name => {
     const pod = observed.pods.find(each => each.name === name)
     if (pod?.isTerminating === false && (pod.node ?? pod.address) !== undefined) return []
+    if (pod?.isNodeDown === true || pod?.unscheduled?.isStranded === true) return []
     const problem = pod?.isTerminating === true ? undefined : problemOf(observed, name)
     const isNodeCordoned = problem?.includes('node(s) were unschedulable') === true
-    return { name, problem, situation: `${name} ${pod?.uid ?? set.applied} ${isNodeCordoned}` }
+    const situation = `${name} ${pod?.uid ?? set.applied} ${isNodeCordoned}`
+    return { name, problem, situation, unscheduled: pod?.unscheduled }
   })
 }
 
@@ -151,7 +160,7 @@ function archiverWorkload(observed: Observed): readonly Workload[] {
   const name = names.archiver(observed.cluster.meta.name)
   const replicas = Math.min(1, roomLimit(observed, name))
   const placed = shortageIn(archiver.problem) === undefined ? replicas : 0
-  const pods = archiver.pods.map(({ node }) => ({ name, ordinal: 0, node }))
+  const pods = archiver.pods.map(pod => ({ ...pod, name, ordinal: 0 }))
   return [{ name, replicas, placed, fixed: 0, pods }]
 }
 
@@ -178,16 +187,15 @@ function nextStop(
   return undefined
 }
 
-/**
- * The scheduler reports only the first obstacle on each node. So it says "Insufficient cpu" also of
- * a node that the voter can't use anyway, because another voter runs there.
- */
+/** Whether stopping the pod could help the voter, and the scheduler won't preempt it anyway. */
 function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolean {
   const shortage = shortageIn(voter.problem)
   if (shortage !== 'nodes') return shortage === 'quota'
-  if (pod.node === undefined || pod.isNodeClosed === true) return false
-  const { separateNodes, affinity } = observed.cluster.spec.placement
-  const needsOwnNode = separateNodes === 'Required' && affinity === undefined
+  const { unscheduled } = voter
+  if (unscheduled === undefined || unscheduled.isNominated) return false
+  if ((pod.priority ?? 0) < unscheduled.preemptsBelow) return false
+  if (pod.node === undefined || !unscheduled.usableNodes.has(pod.node)) return false
+  const needsOwnNode = observed.cluster.spec.placement.separateNodes === 'Required'
   return !needsOwnNode || !voterPods(observed).some(each => each.node === pod.node)
 }
 

@@ -115,6 +115,13 @@ type Action =
       readonly claim: ClaimRef
       readonly annotations: Readonly<Record<string, string | null>>
     }
+  /** Null removes a label or an annotation. */
+  | {
+      readonly step: 'label'
+      readonly object: OwnObject
+      readonly labels: Readonly<Record<string, string | null>>
+      readonly annotations: Readonly<Record<string, string | null>>
+    }
   /** Removes the owner with which Kubernetes would delete the claim. */
   | { readonly step: 'keepClaim'; readonly claim: ClaimRef }
   | { readonly step: 'deleteClaim'; readonly claim: ClaimRef }

@@ -89,6 +89,8 @@ export interface MemberAnswer {
   readonly setAside: readonly string[]
   /** What the member refuses for lack of memory. */
   readonly memoryProblem?: string | undefined
+  /** The error code for each member's name that it couldn't resolve. Reported from 0.5.0 on. */
+  readonly failedLookups?: Readonly<Record<string, string>>
   /** Only from a member that started during a migration. */
   readonly shadow?: ShadowAnswer | undefined
 }

@@ -7,7 +7,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import type { JsonObject } from '../api/manifest.ts'
+import type { JsonObject, Labels } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
@@ -38,6 +38,8 @@ export interface ObservedObject {
   readonly controller: string | undefined
   /** Its labels say that the operator made it. */
   readonly isManaged: boolean
+  /** The labels that a Secret has from `spec.labels`. */
+  readonly givenLabels?: Labels
 }
 
 /** What a pod needs of a node and of a quota. */
@@ -57,6 +59,7 @@ export interface PodSetup {
   /** When a restart of the whole cluster was last requested. */
   readonly restartAsked: string | undefined
   readonly footprint?: Footprint
+  readonly affinity?: JsonObject | undefined
   /** ConfigMaps that it mounts. */
   readonly configMaps: readonly string[]
   /** How it uses TLS between members; undefined: plaintext. */
@@ -85,6 +88,25 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly isDeleting: boolean
 }
 
+/** What is known about a voter for which the scheduler has found no node. */
+export interface Unscheduled {
+  /** The nodes of observers and of the archiver that would accept the voter if they had room. */
+  readonly usableNodes: ReadonlySet<string>
+  /** The scheduler is preempting other pods for it. */
+  readonly isNominated: boolean
+  /** The scheduler may preempt pods whose priority is below this value. */
+  readonly preemptsBelow: number
+  /** No ready node can mount its volume. */
+  readonly isStranded: boolean
+}
+
+/** Pods that more than one PodDisruptionBudget selects. */
+export interface BudgetConflict {
+  readonly pods: readonly string[]
+  /** The names of those budgets, except for the operator's. */
+  readonly foreignBudgets: readonly string[]
+}
+
 export interface ObservedPod extends PodSetup {
   readonly name: string
   readonly uid: string
@@ -103,6 +125,10 @@ export interface ObservedPod extends PodSetup {
    * Its node accepts no new pods, or will soon be drained; undefined: the node could not be read.
    */
   readonly isNodeClosed: boolean | undefined
+  /** Its node is known not to be ready. */
+  readonly isNodeDown?: boolean
+  readonly priority?: number
+  readonly unscheduled?: Unscheduled
   /** Zone of its node; undefined: the node has none, or could not be read. */
   readonly zone?: string | undefined
   /** Address of its node for clients outside Kubernetes; undefined: the node could not be read. */
@@ -179,7 +205,7 @@ export interface ObservedService {
 
 export interface ObservedArchiver {
   /** Includes a pod that is stopping. */
-  readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node'>[]
+  readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node' | 'priority'>[]
   /** The image in its Deployment. */
   readonly image: string | undefined
   readonly address: string | undefined
@@ -192,6 +218,8 @@ export interface ObservedArchiver {
 export interface ObservedRestore {
   /** It has a pod, which may use the claim. */
   readonly hasPod: boolean
+  /** The restore has succeeded, but a sidecar keeps its pod running. */
+  readonly isLingering?: boolean
   /** Undefined: it has not succeeded. */
   readonly result: RestoreStatus | undefined
   readonly problem: string | undefined
@@ -294,6 +322,7 @@ export interface Observed {
   readonly pods: readonly ObservedPod[]
   /** Why Kubernetes refuses to create missing pods, by name. */
   readonly refusedPods: ReadonlyMap<string, string>
+  readonly budgetConflict?: BudgetConflict | undefined
   /** Claims of voters, by ordinal. */
   readonly claims: readonly ObservedClaim[]
   /** A StorageClass that voters should move to, and that does not exist. */

@@ -161,7 +161,7 @@
   here: [ReadWriteOnce]
   why: claims are ReadWriteOnce
 - names: [persistence.labels]
-  why: claims have the labels of the operator
+  why: use `commonLabels`, which the PVCs get too
 - names: [volumePermissions.enabled]
   here: false
   why: "`podSecurityContext.fsGroup` makes volumes writable"

@@ -13,10 +13,16 @@
 {{- end -}}
 
 {{- define "zk-cluster.labels" -}}
-app.kubernetes.io/name: zookeeper
-app.kubernetes.io/instance: {{ .Release.Name }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- include "zk-cluster.labelsWith" (list . dict) -}}
+{{- end -}}
+
+{{/* Takes the root context and more labels. Merging them avoids duplicate keys, which Flux rejects. */}}
+{{- define "zk-cluster.labelsWith" -}}
+{{- $root := first . -}}
+{{- $labels := dict "app.kubernetes.io/name" "zookeeper" "app.kubernetes.io/instance" $root.Release.Name -}}
+{{- $_ := set $labels "app.kubernetes.io/managed-by" $root.Release.Service -}}
+{{- $_ := set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version) -}}
+{{- toYaml (mergeOverwrite $labels (default dict $root.Values.commonLabels) (default dict (last .))) -}}
 {{- end -}}
 
 {{/*
@@ -153,7 +159,7 @@ imagePullSecrets:
 
 {{/* Where pods may run. */}}
 {{- define "zk-cluster.placement" -}}
-separateNodes: {{ get (dict "soft" "Preferred" "hard" "Required" "none" "Off") .podAntiAffinityPreset }}
+separateNodes: {{ get (dict "soft" "Preferred" "hard" "Required" "none" "Off") .podAntiAffinityPreset | quote }}
 {{- with .nodeSelector }}
 nodeSelector:
   {{- toYaml . | nindent 2 }}

@@ -5,10 +5,7 @@ metadata:
   name: {{ include "zk-cluster.name" . }}
   namespace: {{ default .Release.Namespace .Values.metrics.podMonitor.namespace }}
   labels:
-    {{- include "zk-cluster.labels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.additionalLabels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-cluster.labelsWith" (list $ .Values.metrics.podMonitor.additionalLabels) | nindent 4 }}
 spec:
   namespaceSelector:
     matchNames: [{{ .Release.Namespace }}]
@@ -32,10 +29,7 @@ metadata:
   name: {{ include "zk-cluster.name" . }}
   namespace: {{ default .Release.Namespace .Values.metrics.serviceMonitor.namespace }}
   labels:
-    {{- include "zk-cluster.labels" . | nindent 4 }}
-    {{- with .Values.metrics.serviceMonitor.additionalLabels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-cluster.labelsWith" (list $ .Values.metrics.serviceMonitor.additionalLabels) | nindent 4 }}
 spec:
   namespaceSelector:
     matchNames: [{{ .Release.Namespace }}]
@@ -64,10 +58,7 @@ metadata:
   name: {{ include "zk-cluster.name" $ }}
   namespace: {{ default $.Release.Namespace .namespace }}
   labels:
-    {{- include "zk-cluster.labels" $ | nindent 4 }}
-    {{- with .additionalLabels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-cluster.labelsWith" (list $ .additionalLabels) | nindent 4 }}
 spec:
   groups:
     - {{- $rules | nindent 6 }}

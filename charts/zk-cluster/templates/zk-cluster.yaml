@@ -10,9 +10,6 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "zk-cluster.labels" . | nindent 4 }}
-    {{- with .Values.commonLabels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
   {{- with .Values.commonAnnotations }}
   annotations:
     {{- toYaml . | nindent 4 }}
@@ -52,6 +49,10 @@ spec:
   config:
     {{- include "zk-cluster.config" . | trim | nindent 4 }}
   logLevel: {{ lower .Values.logLevel }}
+  {{- with .Values.commonLabels }}
+  labels:
+    {{- toYaml . | nindent 4 }}
+  {{- end }}
   storage:
     ephemeral: {{ not $persistence.enabled }}
     {{- if $persistence.enabled }}
@@ -96,6 +97,9 @@ spec:
   {{- end }}
   backup:
     {{- toYaml (pick . "destination" "schedule" "retention" "intervalSeconds") | nindent 4 }}
+    {{- if kindIs "string" .priorityClassName }}
+    priorityClassName: {{ .priorityClassName | quote }}
+    {{- end }}
     {{- with .resources }}
     resources:
       {{- toYaml . | nindent 6 }}
@@ -259,6 +263,10 @@ spec:
   pod:
     {{- with .Values.podLabels }}
     labels:
+      {{- toYaml . | nindent 6 }}
+    {{- end }}
+    {{- with .Values.memberLabels }}
+    memberLabels:
       {{- toYaml . | nindent 6 }}
     {{- end }}
     {{- with .Values.podAnnotations }}

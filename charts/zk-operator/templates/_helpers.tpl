@@ -36,10 +36,16 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end -}}
 
 {{- define "zk-operator.labels" -}}
-{{ include "zk-operator.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- include "zk-operator.labelsWith" (list . dict) -}}
+{{- end -}}
+
+{{/* Takes the root context and more labels. Merging them avoids duplicate keys, which Flux rejects. */}}
+{{- define "zk-operator.labelsWith" -}}
+{{- $root := first . -}}
+{{- $labels := dict "app.kubernetes.io/version" $root.Chart.AppVersion "app.kubernetes.io/managed-by" $root.Release.Service -}}
+{{- $_ := set $labels "helm.sh/chart" (printf "%s-%s" $root.Chart.Name $root.Chart.Version) -}}
+{{- $selector := include "zk-operator.selector" $root | fromYaml -}}
+{{- toYaml (mergeOverwrite $labels (default dict $root.Values.commonLabels) $selector (default dict (last .))) -}}
 {{- end -}}
 
 {{/* OpenShift assigns the users of pods, and refuses pods that set another. */}}

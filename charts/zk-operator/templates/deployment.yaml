@@ -13,10 +13,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "zk-operator.labels" . | nindent 8 }}
-        {{- with .Values.podLabels }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "zk-operator.labelsWith" (list $ .Values.podLabels) | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations:
         {{- toYaml . | nindent 8 }}
@@ -46,6 +43,14 @@ spec:
                   fieldPath: metadata.namespace
             - name: ZKCLUSTER_LEASE
               value: {{ include "zk-operator.lease" . | quote }}
+            {{- with .Values.commonLabels }}
+            {{- $pairs := list }}
+            {{- range $key, $value := . }}
+            {{- $pairs = append $pairs (printf "%s=%v" $key $value) }}
+            {{- end }}
+            - name: ZKCLUSTER_LEASE_LABELS
+              value: {{ join "," $pairs | quote }}
+            {{- end }}
             - name: ZKCLUSTER_NODE_IMAGE
               value: {{ include "zk-operator.image" (dict "image" .Values.nodeImage "version" .Chart.AppVersion) | quote }}
             {{- with .Values.watchNamespaces }}

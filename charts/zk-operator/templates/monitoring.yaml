@@ -5,10 +5,7 @@ metadata:
   name: {{ include "zk-operator.name" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "zk-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.podMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-operator.labelsWith" (list $ .Values.metrics.podMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -30,10 +27,7 @@ metadata:
   name: {{ include "zk-operator.name" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "zk-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.serviceMonitor.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-operator.labelsWith" (list $ .Values.metrics.serviceMonitor.labels) | nindent 4 }}
 spec:
   selector:
     matchLabels:
@@ -52,10 +46,7 @@ metadata:
   name: {{ include "zk-operator.name" . }}
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "zk-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.prometheusRule.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-operator.labelsWith" (list $ .Values.metrics.prometheusRule.labels) | nindent 4 }}
 spec:
   # A release for other namespaces must not hide that this one has failed.
   {{- $operator := printf "namespace=\"%s\",pod=~\"%s\"" .Release.Namespace (include "zk-operator.pods" .) }}
@@ -72,10 +63,7 @@ metadata:
   name: {{ include "zk-operator.name" . }}-dashboard
   namespace: {{ .Release.Namespace }}
   labels:
-    {{- include "zk-operator.labels" . | nindent 4 }}
-    {{- with .Values.metrics.dashboard.labels }}
-    {{- toYaml . | nindent 4 }}
-    {{- end }}
+    {{- include "zk-operator.labelsWith" (list $ .Values.metrics.dashboard.labels) | nindent 4 }}
 data:
   zkcluster.json: |
     {{- .Files.Get "files/dashboard.json" | nindent 4 }}

@@ -158,10 +158,11 @@ metadata:
   labels:
     {{- include "zk-operator.labels" . | nindent 4 }}
 rules:
+  # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get]
-  # Shows before an adoption whether a volume ignores fsGroup.
+    verbs: [get, list]
+  # Shows which nodes can mount a volume, and before an adoption whether it ignores fsGroup.
   - apiGroups: [""]
     resources: [persistentvolumes]
     verbs: [get]

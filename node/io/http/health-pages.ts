@@ -5,6 +5,7 @@
 import { hex } from '../../../lib/wire/ids.ts'
 import type { AdminView } from '../../admin/view.ts'
 import type { DiskSpace } from '../disk/disk-space.ts'
+import { failedLookups } from '../net/member-lookup.ts'
 
 interface HealthPage {
   readonly status: number
@@ -57,6 +58,8 @@ export function healthPage(
         confinesUsers: pod.loginRevision && true,
         // The operator replaces a CA in steps, and waits until all members have loaded each.
         certificates: view.certificate('members')?.fingerprints,
+        // The operator's DNS may work while a NetworkPolicy blocks that of the members.
+        failedLookups: failedLookups(),
         ...pod.space(),
         ...pod.migration?.(),
       }

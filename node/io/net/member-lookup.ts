@@ -8,8 +8,17 @@ import { systemTimers } from '../clock.ts'
 /** `java.net.preferIPv4Stack`. As in Java, it is set once at the start, for the whole process. */
 export const IP_STACK: { isIpv4Only: boolean } = { isIpv4Only: false }
 
+const failures = new Map<string, string>()
+
+/** The error code for each name whose latest lookup has failed. Undefined if there is none. */
+export function failedLookups(): Readonly<Record<string, string>> | undefined {
+  return failures.size === 0 ? undefined : Object.fromEntries(failures)
+}
+
 const NAMES = new NameCache((name, done) => {
   dns.lookup(name, { all: true, family: IP_STACK.isIpv4Only ? 4 : 0 }, (error, found) => {
+    if (error === null) failures.delete(name)
+    else failures.set(name, error.code ?? error.message)
     done(error ?? found.map(({ address }) => address))
   })
 }, systemTimers)

@@ -1,22 +1,30 @@
 /**
- * A model of the scheduler, of nodes with limited CPU and of a ResourceQuota. Pods that have waited
- * longest are placed first, which is the worst order for a voter that restarts.
+ * A model of the scheduler, of nodes with limited CPU in zones, and of a ResourceQuota. Among pods
+ * of one priority, those that have waited longest are placed first, which is the worst order for a
+ * voter that restarts.
  */
 import { KINDS } from '../../api/kinds.ts'
 import { listAt, objectAt, textAt } from '../../api/read.ts'
-import { Label } from '../../desired/labels.ts'
-import { isClosing } from '../../observe/closing.ts'
+import { matchesNode, selects } from '../../api/selectors.ts'
+import { ZONE_LABEL } from '../../desired/labels.ts'
+import { isClosing, isDown } from '../../observe/closing.ts'
 import { readFootprint } from '../../observe/footprint.ts'
 import type { Mutable, TestKube } from './kube.ts'
+
+const HOST_LABEL = 'kubernetes.io/hostname'
+const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
 
 export class TestNodes {
   /** The CPUs that all pods may request together. */
   quota: number = Number.POSITIVE_INFINITY
-  /** Whether a voter can only return to its first node, as with local volumes. */
-  hasLocalVolumes: boolean = false
+  /** Where a volume can be mounted: only on its first node, in that node's zone, or anywhere. */
+  volumeScope: 'node' | 'zone' | undefined
+  /** The values of the PriorityClasses, by name. */
+  readonly priorities: Map<string, number> = new Map<string, number>()
+  /** The names of the pods that the scheduler has preempted. */
+  readonly preempted: string[] = []
   readonly #kube: TestKube
   readonly #cpus = new Map<string, number>()
-  readonly #homes = new Map<string, string>()
 
   constructor(kube: TestKube) {
     this.#kube = kube
@@ -37,62 +45,148 @@ export class TestNodes {
     return this.#cpus.size > 0
   }
 
-  /** Adds one node for each number of CPUs. */
+  /** Adds one node without a zone for each number of CPUs. */
   add(...sizes: readonly number[]): void {
+    this.addInZone(undefined, ...sizes)
+  }
+
+  addInZone(zone: string | undefined, ...sizes: readonly number[]): void {
     for (const cpus of sizes) {
       const name = `node-${this.#cpus.size + 1}`
+      const labels = { [HOST_LABEL]: name, ...(zone !== undefined && { [ZONE_LABEL]: zone }) }
       this.#cpus.set(name, cpus)
-      this.#kube.create({ ...KINDS.node, metadata: { name, namespace: '' }, spec: {} })
+      this.#kube.create({ ...KINDS.node, metadata: { name, namespace: '', labels }, spec: {} })
     }
   }
 
   drain(node: string): void {
     this.#kube.editSpec(this.#kube.find('Node', node)!, { unschedulable: true })
-    for (const pod of this.#podsOn(node)) this.#kube.terminate(pod)
+    for (const pod of this.podsOn(node)) this.#kube.terminate(pod)
   }
 
   uncordon(): void {
     for (const node of this.#kube.all('Node')) this.#kube.editSpec(node, { unschedulable: false })
   }
 
+  /** The nodes stop reporting, and Kubernetes evicts their pods. */
+  loseZone(zone: string): void {
+    for (const node of this.#kube.all('Node')) {
+      if (node.metadata.labels?.[ZONE_LABEL] !== zone) continue
+      this.#kube.setStatus(node, { conditions: [{ type: 'Ready', status: 'Unknown' }] })
+      for (const pod of this.podsOn(node.metadata.name)) this.#kube.terminate(pod)
+    }
+  }
+
+  /** All lost nodes report again. */
+  recover(): void {
+    for (const node of this.#kube.all('Node')) this.#kube.setStatus(node, {})
+  }
+
+  remove(node: string): void {
+    this.#kube.delete(this.#kube.find('Node', node)!)
+    for (const pod of this.podsOn(node)) this.#kube.terminate(pod)
+  }
+
+  podsOn(node: string | undefined): readonly Mutable[] {
+    return this.#kube.all('Pod').filter(pod => textAt(pod, 'spec', 'nodeName') === node)
+  }
+
   schedule(): void {
-    for (const pod of this.#podsOn(undefined)) {
-      if (pod.metadata.deletionTimestamp !== undefined) continue
-      const nodes = [...this.#cpus.keys()].sort((a, b) => this.#free(b) - this.#free(a))
-      const obstacles = nodes.map(node => this.#obstacle(pod, node))
-      const nodeName = nodes[obstacles.indexOf(undefined)]
-      if (nodeName === undefined) {
-        this.#kube.setStatus(pod, { phase: 'Pending', conditions: [unschedulable(obstacles)] })
-        continue
+    const waiting = this.podsOn(undefined).filter(pod => !pod.metadata.deletionTimestamp)
+    for (const pod of waiting.toSorted((a, b) => this.#priority(b) - this.#priority(a))) {
+      const priority = this.#priority(pod)
+      if (priority !== 0 && pod.spec?.['priority'] === undefined) {
+        this.#kube.editSpec(pod, { priority })
       }
+      this.#place(pod)
+    }
+    if (this.volumeScope !== undefined) this.#bindVolumes()
+  }
+
+  #place(pod: Mutable): void {
+    const nodes = this.#kube.all('Node').sort((a, b) => this.#free(b) - this.#free(a))
+    const obstacles = nodes.map(node => this.#obstacle(pod, node, this.#claimantsOf(node, pod)))
+    const nodeName = nodes[obstacles.indexOf(undefined)]?.metadata.name
+    if (nodeName !== undefined) {
       this.#kube.editSpec(pod, { nodeName })
       this.#kube.setStatus(pod, { phase: 'Pending' })
-      if (this.#kube.claimsOf(pod).length > 0) this.#homes.set(pod.metadata.name, nodeName)
+      return
     }
+    const nominatedNodeName = this.#preempt(pod, nodes)
+    const conditions = [unschedulable(obstacles)]
+    this.#kube.setStatus(pod, { phase: 'Pending', conditions, nominatedNodeName })
+  }
+
+  /** The pods on a node, and the other pods for which the scheduler is making room there. */
+  #claimantsOf({ metadata: { name } }: Mutable, pod: Mutable): readonly Mutable[] {
+    const nominated = this.podsOn(undefined).filter(
+      each => each !== pod && textAt(each, 'status', 'nominatedNodeName') === name,
+    )
+    return [...this.podsOn(name), ...nominated]
+  }
+
+  /** Evicts pods of a lower priority if the pod then fits. Returns their node. */
+  #preempt(pod: Mutable, nodes: readonly Mutable[]): string | undefined {
+    for (const node of nodes) {
+      const all = this.podsOn(node.metadata.name)
+      const lower = all.filter(each => this.#priority(each) < this.#priority(pod))
+      for (let count = 1; count <= lower.length; count++) {
+        const victims = lower.slice(0, count)
+        const others = all.filter(each => !victims.includes(each))
+        if (this.#obstacle(pod, node, others) !== undefined) continue
+        for (const victim of victims.filter(each => !each.metadata.deletionTimestamp)) {
+          this.preempted.push(victim.metadata.name)
+          this.#kube.terminate(victim)
+        }
+        return node.metadata.name
+      }
+    }
+    return undefined
   }
 
   /** The real scheduler checks in this order too, and reports only the first obstacle. */
-  #obstacle(pod: Mutable, node: string): string | undefined {
-    if (isClosing(this.#kube.find('Node', node))) return 'node(s) were unschedulable'
-    const others = this.#podsOn(node)
-    if (cpusOf([pod, ...others]) > this.#cpus.get(node)!) return 'Insufficient cpu'
-    if (this.hasLocalVolumes && (this.#homes.get(pod.metadata.name) ?? node) !== node) {
-      return "node(s) didn't match PersistentVolume's node affinity"
+  #obstacle(pod: Mutable, node: Mutable, others: readonly Mutable[]): string | undefined {
+    const { metadata } = node
+    if (isClosing(node)) return 'node(s) were unschedulable'
+    if (isDown(node)) return 'node(s) had untolerated taint {node.kubernetes.io/unreachable: }'
+    const affinity = objectAt(pod, 'spec', 'affinity')
+    if (!matchesNode(listAt(affinity, 'nodeAffinity', REQUIRED, 'nodeSelectorTerms'), metadata)) {
+      return "node(s) didn't match Pod's node affinity/selector"
     }
-    const rules = objectAt(pod, 'spec', 'affinity', 'podAntiAffinity')
-    const isExclusive = listAt(rules, 'requiredDuringSchedulingIgnoredDuringExecution').length > 0
-    const role = pod.metadata.labels?.[Label.role]
-    return isExclusive && others.some(each => each.metadata.labels?.[Label.role] === role)
-      ? "node(s) didn't match pod anti-affinity rules"
-      : undefined
+    if (cpusOf([pod, ...others]) > this.#cpus.get(metadata.name)!) return 'Insufficient cpu'
+    const canMount = this.#kube.claimsOf(pod).every(claim => {
+      const volume = this.#kube.find('PersistentVolume', textAt(claim, 'spec', 'volumeName') ?? '')
+      const terms = listAt(volume, 'spec', 'nodeAffinity', 'required', 'nodeSelectorTerms')
+      return matchesNode(terms, metadata)
+    })
+    if (!canMount) return "node(s) didn't match PersistentVolume's node affinity"
+    const isRepelled = listAt(affinity, 'podAntiAffinity', REQUIRED).some(term =>
+      others.some(each => selects(objectAt(term, 'labelSelector'), each.metadata.labels)),
+    )
+    return isRepelled ? "node(s) didn't match pod anti-affinity rules" : undefined
   }
 
-  #free(node: string): number {
-    return this.#cpus.get(node)! - cpusOf(this.#podsOn(node))
+  #bindVolumes(): void {
+    const key = this.volumeScope === 'zone' ? ZONE_LABEL : HOST_LABEL
+    for (const node of this.#kube.all('Node')) {
+      const values = [node.metadata.labels?.[key] ?? '']
+      const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: 'In', values }] }]
+      const spec = { nodeAffinity: { required: { nodeSelectorTerms } } }
+      for (const claim of this.podsOn(node.metadata.name).flatMap(on => this.#kube.claimsOf(on))) {
+        if (textAt(claim, 'spec', 'volumeName') !== undefined) continue
+        const name = `pv-${claim.metadata.uid}`
+        this.#kube.create({ ...KINDS.volume, metadata: { name, namespace: '' }, spec })
+        this.#kube.editSpec(claim, { volumeName: name })
+      }
+    }
   }
 
-  #podsOn(node: string | undefined): readonly Mutable[] {
-    return this.#kube.all('Pod').filter(pod => textAt(pod, 'spec', 'nodeName') === node)
+  #priority(pod: Mutable): number {
+    return this.priorities.get(textAt(pod, 'spec', 'priorityClassName') ?? '') ?? 0
+  }
+
+  #free({ metadata: { name } }: Mutable): number {
+    return this.#cpus.get(name)! - cpusOf(this.podsOn(name))
   }
 }
 

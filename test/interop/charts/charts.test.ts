@@ -2,6 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { objectAt, textAt } from '../../../operator/api/read.ts'
 import { installFiles } from '../../../tools/gen-install.ts'
 import { capture } from '../peers/command.ts'
 import { installHelm } from '../peers/helm.ts'
@@ -235,4 +236,31 @@ test('migrateFrom reaches the spec once it names servers', async () => {
   equal(await specWith(), undefined)
   const expected = { servers: 'old:2181', stage: 'Shadow', accept: ['SkipAcl'], adminPort: 8080 }
   deepEqual(await specWith('migrateFrom.servers=old:2181'), expected)
+})
+
+test('commonLabels reach every object of both charts, the ensemble and the Lease', async () => {
+  const values = ['commonLabels.team=search', 'metrics.podMonitor.enabled=true']
+  const cluster = await render('zk', 'zk-cluster', [...values, 'metrics.enabled=true'])
+  const operator = await render('zk-operator', 'zk-operator', values)
+  const all = [...cluster, ...operator]
+  deepEqual(
+    all.filter(each => textAt(each, 'metadata', 'labels', 'team') !== 'search').map(o => o.kind),
+    [],
+  )
+  deepEqual(objectAt(only(cluster, 'ZkCluster'), 'spec', 'labels'), { team: 'search' })
+  const template = objectAt(only(operator, 'Deployment'), 'spec', 'template')
+  equal(textAt(template, 'metadata', 'labels', 'team'), 'search')
+  match(JSON.stringify(template), /"ZKCLUSTER_LEASE_LABELS","value":"team=search"/)
+})
+
+test("the archiver's PriorityClass can be empty, and memberLabels reach the spec", async () => {
+  const values = ['backup.enabled=true', 'backup.destination.claimName=a', 'memberLabels.app=b']
+  const specOf = async (...more: string[]) =>
+    objectAt(only(await render('zk', 'zk-cluster', [...values, ...more]), 'ZkCluster'), 'spec')
+  const [plain, empty] = [await specOf(), await specOf('backup.priorityClassName=')]
+  deepEqual(
+    [plain, empty].map(spec => textAt(spec, 'backup', 'priorityClassName')),
+    [undefined, ''],
+  )
+  deepEqual(objectAt(plain, 'pod', 'memberLabels'), { app: 'b' })
 })

@@ -216,7 +216,8 @@ spec:
                         affinity:
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
-                          description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
+                          description: "Affinity rules for the pods. They apply in addition to `separateNodes`, except that
+                            your own `podAntiAffinity` replaces `separateNodes: Preferred`."
                         topologySpreadConstraints:
                           type: array
                           maxItems: 16
@@ -577,6 +578,17 @@ spec:
                     - error
                   description: Log level of the members. You can change it without a restart.
                   default: info
+                labels:
+                  type: object
+                  maxProperties: 64
+                  additionalProperties:
+                    type: string
+                    maxLength: 63
+                    pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9_.]*[a-zA-Z0-9])?)?$
+                  description: "Labels for every object that the operator creates for this ensemble, including its
+                    pods, PVCs and Secrets. A change restarts the members one at a time. The keys
+                    that the operator sets itself are ignored: `app.kubernetes.io/name`, `instance`
+                    and `managed-by`, and all keys under `zkcluster.dev/`."
                 storage:
                   type: object
                   properties:
@@ -878,6 +890,12 @@ spec:
                         backups. It loads all znodes into memory whenever it takes or verifies a
                         full backup. Defaults to the resources of a voter, but with a CPU request of
                         at most 100m.
+                    priorityClassName:
+                      type: string
+                      maxLength: 253
+                      description: PriorityClass of the archiver. Defaults to the voters' class, and an empty string means
+                        no class. If the archiver has a lower priority than the voters, the
+                        scheduler can preempt it when a voter needs its room.
                   description: Backs up every transaction continuously, so that you can restore a new ZkCluster to any
                     point in time. The backups are kept if you delete the ZkCluster or remove this
                     field. Changing these settings doesn't restart any member.
@@ -1201,7 +1219,8 @@ spec:
                     affinity:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
-                      description: Affinity rules for the pods. They replace the rule that `separateNodes` would create.
+                      description: "Affinity rules for the pods. They apply in addition to `separateNodes`, except that
+                        your own `podAntiAffinity` replaces `separateNodes: Preferred`."
                     topologySpreadConstraints:
                       type: array
                       maxItems: 16
@@ -1965,14 +1984,22 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Additional labels for the pods.
+                      description: Additional labels for the pods, including those of the archiver and of a restore.
+                    memberLabels:
+                      type: object
+                      maxProperties: 64
+                      additionalProperties:
+                        type: string
+                        maxLength: 63
+                      description: Additional labels that only voters and observers get. Use this field if a Service of
+                        another chart selects the pods, so that it sends no clients to the archiver.
                     annotations:
                       type: object
                       maxProperties: 64
                       additionalProperties:
                         type: string
                         maxLength: 4096
-                      description: Additional annotations for the pods.
+                      description: Additional annotations for the pods, including those of the archiver and of a restore.
                     env:
                       type: array
                       maxItems: 64
@@ -3108,12 +3135,15 @@ spec:
               default:
                 observedGeneration: 0
           x-kubernetes-validations:
-            - rule: self.metadata.name.size() <= 40
-              message: "metadata.name: at most 40 characters"
+            - rule: self.metadata.name.size() <= 52
+              message: "metadata.name: at most 52 characters"
             - rule: "!self.metadata.name.endsWith('-observers')"
               message: "metadata.name: names that end in -observers belong to pools of observers"
             - rule: self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
               message: "metadata.name: lower-case letters, digits and dashes, beginning with a letter"
+            - rule: self.metadata.name.size() <= 40 || !has(self.spec) || !has(self.spec.observers)
+              message: "spec.observers: the pool would get the cluster's name, but may have at most 40 characters;
+                create a ZkObservers with a shorter name instead"
             - rule: "!(has(self.spec.storage.data) && has(self.spec.storage.data.size)) ||
                 ((has(oldSelf.spec.storage.data) && has(oldSelf.spec.storage.data.size)) &&
                 self.spec.storage.data.size == oldSelf.spec.storage.data.size) ||

@@ -1,0 +1,38 @@
+/** Combines the user's affinity with the anti-affinity of `placement.separateNodes`. */
+import type { Json } from '../api/crd.ts'
+import { canonical, type Labels, type Part } from '../api/manifest.ts'
+import { listAt, objectAt } from '../api/read.ts'
+import type { Placement } from '../api/types.ts'
+
+const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
+const PREFERRED = 'preferredDuringSchedulingIgnoredDuringExecution'
+
+function termOf(selector: Labels): Json {
+  return { labelSelector: { matchLabels: selector }, topologyKey: 'kubernetes.io/hostname' }
+}
+
+/** The user's own pod anti-affinity replaces a preference, but never a requirement. */
+export function affinityOf(
+  { separateNodes, affinity }: Placement,
+  selector: Labels,
+): Part | undefined {
+  if (separateNodes === 'Off') return affinity
+  const own = objectAt(affinity, 'podAntiAffinity')
+  if (separateNodes === 'Preferred') {
+    if (Object.keys(own).length > 0) return affinity
+    const preference = { weight: 100, podAffinityTerm: termOf(selector) }
+    return { ...affinity, podAntiAffinity: { [PREFERRED]: [preference] } }
+  }
+  if (separationIn(affinity, selector) === 'Required') return affinity
+  const terms = [...listAt(own, REQUIRED), termOf(selector)]
+  return { ...affinity, podAntiAffinity: { ...own, [REQUIRED]: terms } }
+}
+
+/** The value of `separateNodes` that a pod's affinity expresses. */
+export function separationIn(affinity: unknown, selector: Labels): Placement['separateNodes'] {
+  const isOurs = (term: unknown): boolean => canonical(term) === canonical(termOf(selector))
+  const rules = objectAt(affinity, 'podAntiAffinity')
+  if (listAt(rules, REQUIRED).some(isOurs)) return 'Required'
+  const preferred = listAt(rules, PREFERRED).map(each => objectAt(each, 'podAffinityTerm'))
+  return preferred.some(isOurs) ? 'Preferred' : 'Off'
+}

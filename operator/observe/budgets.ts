@@ -1,0 +1,31 @@
+/** Kubernetes refuses to evict a pod that more than one PodDisruptionBudget selects. */
+import { objectAt } from '../api/read.ts'
+import { selects } from '../api/selectors.ts'
+import { Label } from '../desired/labels.ts'
+import type { LiveObject } from '../ports/kube-api.ts'
+import type { BudgetConflict } from '../ports/observed.ts'
+
+/** `budgets` are all budgets of the namespace. Undefined if every pod has at most one. */
+export function budgetConflict(
+  budgets: readonly LiveObject[],
+  pods: readonly LiveObject[],
+): BudgetConflict | undefined {
+  // An empty selector selects all pods, but a missing one selects none.
+  const selecting = budgets.filter(
+    budget => (objectAt(budget, 'spec')['selector'] ?? null) !== null,
+  )
+  const conflicts = pods
+    .map(({ metadata: { name, labels } }) => ({
+      name,
+      found: selecting.filter(budget => selects(objectAt(budget, 'spec', 'selector'), labels)),
+    }))
+    .filter(({ found }) => found.length > 1)
+  if (conflicts.length === 0) return undefined
+  const foreign = conflicts
+    .flatMap(({ found }) => found)
+    .filter(({ metadata }) => metadata.labels?.[Label.cluster] === undefined)
+  return {
+    pods: conflicts.map(({ name }) => name).sort(),
+    foreignBudgets: [...new Set(foreign.map(({ metadata }) => metadata.name))].sort(),
+  }
+}

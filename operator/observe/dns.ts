@@ -1,0 +1,26 @@
+/** Without DNS, a member that has restarted can't find the others, and they can't find it. */
+import type { ObservedPod } from '../ports/observed.ts'
+
+/** The resolver's answer if the name doesn't exist. Other errors mean that it got no answer. */
+const NO_SUCH_NAME = 'ENOTFOUND'
+
+/** Explains why members that don't serve can't reach the voters, if DNS is the cause. */
+export function withDnsProblems(pods: readonly ObservedPod[]): readonly ObservedPod[] {
+  // A pod without an address has no DNS record, which is no fault of DNS.
+  const running = pods.filter(pod => pod.isVoter && pod.answer !== undefined && !pod.isTerminating)
+  return pods.map(pod => {
+    if (pod.problem !== undefined || pod.answer?.isServing !== false) return pod
+    const failure = Object.entries(pod.answer.failedLookups ?? {}).find(([host]) =>
+      running.some(voter => voter !== pod && host.startsWith(`${voter.name}.`)),
+    )
+    return failure === undefined ? pod : { ...pod, problem: dnsText(...failure) }
+  })
+}
+
+function dnsText(host: string, code: string): string {
+  const remedy =
+    code === NO_SUCH_NAME
+      ? "The record of a new pod can take 30 s to appear. After that, check the cluster's DNS, the headless Service and the operator's clusterDomain"
+      : "Check that the cluster's DNS is running (kubectl -n kube-system get pods -l k8s-app=kube-dns), and that no NetworkPolicy blocks port 53"
+  return `it can't resolve ${host} in DNS (${code}). ${remedy}`
+}

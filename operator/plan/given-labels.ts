@@ -1,0 +1,29 @@
+/**
+ * Brings `spec.labels` to the PVCs and Secrets. Other objects get them through their manifests, but
+ * these are written only once, or only when their content changes.
+ */
+import { KINDS } from '../api/kinds.ts'
+import { canonical } from '../api/manifest.ts'
+import { Annotation, givenLabels, givenLabelsRecord } from '../desired/labels.ts'
+import type { Rule } from './world.ts'
+
+export const labelObjects: Rule = ({ observed: { cluster, claims, objects } }) => {
+  const wanted = givenLabels(cluster.spec)
+  const secrets = [...objects.values()].filter(
+    each => each.kind === KINDS.secret.kind && each.controllerUid === cluster.meta.uid,
+  )
+  const kept = claims.filter(each => !each.isDeleting).map(each => ({ ...KINDS.claim, ...each }))
+  const found = [...secrets, ...kept].find(
+    each => canonical(each.givenLabels ?? {}) !== canonical(wanted),
+  )
+  if (found === undefined) return undefined
+  const { apiVersion, kind, name, uid } = found
+  const removed = Object.fromEntries(Object.keys(found.givenLabels ?? {}).map(key => [key, null]))
+  return {
+    step: 'label',
+    object: { apiVersion, kind, name, uid },
+    labels: { ...removed, ...wanted },
+    annotations: { [Annotation.givenLabels]: null, ...givenLabelsRecord(wanted) },
+    message: `updating the labels of ${kind} ${name}`,
+  }
+}

@@ -1,0 +1,75 @@
+/**
+ * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. Adding it to
+ * such a StatefulSet restarts the members, and a voter that shares its node may then fit nowhere.
+ * So the anti-affinity is postponed until it is safe, and worth a restart.
+ */
+import { canonical, type Labels } from '../api/manifest.ts'
+import type { Placement } from '../api/types.ts'
+import { separationIn } from '../desired/affinity.ts'
+import { poolSelector, voterSelector } from '../desired/labels.ts'
+import { names } from '../desired/names.ts'
+import type { Observed } from '../ports/observed.ts'
+import { listed } from './world.ts'
+
+/** The voters, or the observers of a pool. */
+interface Group {
+  readonly set: string
+  readonly placement: Placement
+  readonly selector: Labels
+}
+
+function groupsOf({ cluster: { meta, spec }, pools }: Observed): readonly Group[] {
+  return [
+    { set: names.voters(meta.name), placement: spec.placement, selector: voterSelector(meta.name) },
+    ...pools.map(pool => ({
+      set: names.pool(pool.meta.name),
+      placement: pool.spec.placement,
+      selector: poolSelector(meta.name, pool.meta.name),
+    })),
+  ]
+}
+
+/** The StatefulSets whose pods get only the user's affinity for now. `image` is that of new pods. */
+export function postponedSeparations(observed: Observed, image: string): ReadonlySet<string> {
+  const postponed = groupsOf(observed).filter(group => isPostponed(observed, group, image))
+  return new Set(postponed.map(group => group.set))
+}
+
+function isPostponed(observed: Observed, group: Group, image: string): boolean {
+  const { affinity, separateNodes } = group.placement
+  const set = observed.sets.get(group.set)
+  const pods = observed.pods.filter(pod => pod.set === group.set)
+  // While a StatefulSet is being recreated, only its pods show what it had.
+  const present = set ?? pods[0]
+  if (affinity === undefined || present?.affinity === undefined) return false
+  if (separationIn(present.affinity, group.selector) !== 'Off') return false
+  // A preference waits until the pods restart anyway.
+  if (separateNodes !== 'Required') {
+    return present.image === image && canonical(present.affinity) === canonical(affinity)
+  }
+  const nodes = new Set(pods.flatMap(pod => pod.node ?? []))
+  const isVoters = group.set === names.voters(observed.cluster.meta.name)
+  // The volumes of voters that have no pod right now may be on one node too.
+  const needed = Math.max(
+    pods.length,
+    set?.replicas ?? 0,
+    isVoters ? observed.cluster.spec.voters : 0,
+  )
+  return nodes.size < needed
+}
+
+/** Explains why `separateNodes: Required` isn't in force yet. Undefined if it is. */
+export function postponedSeparationText(
+  observed: Observed,
+  postponed: ReadonlySet<string> = new Set(),
+): string | undefined {
+  for (const { set, placement } of groupsOf(observed)) {
+    if (placement.separateNodes !== 'Required' || !postponed.has(set)) continue
+    const pods = observed.pods.filter(pod => pod.set === set && pod.node !== undefined)
+    const node = pods.find(pod => pods.some(each => each !== pod && each.node === pod.node))?.node
+    if (node === undefined) continue
+    const together = listed(pods.filter(pod => pod.node === node).map(pod => pod.name))
+    return `separateNodes: Required takes effect once every member has a node of its own, but ${together} share the node ${node}. Make sure that another node has room, cordon ${node}, delete one of these pods, and uncordon the node again`
+  }
+  return undefined
+}
