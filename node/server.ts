@@ -404,6 +404,12 @@ export class Server {
       },
       state: stateOf(member),
       mayHandOver: quorum.leader.autoHandOver,
+      moveClients: percentage => {
+        const { moveClientsWhenSlow: moved } = quorum
+        // On a slow member, a busy client always has a request pending.
+        const request = { percentage, exemptsOwners: moved !== 'all', closesBusy: true }
+        if (moved !== 'none') void this.#shed(request)
+      },
       freshId: () => freshId(random),
       committed: quorum.membership,
       lastSeen: quorum.lastSeen ?? quorum.membership,

@@ -19,6 +19,8 @@ export interface ShedRequest {
    * others.
    */
   readonly exemptsOwners?: boolean
+  /** If true, a chosen connection that is never without a pending request is closed in the end. */
+  readonly closesBusy?: boolean
   /** The member fails its readiness probe for this time, but keeps serving. */
   readonly unreadySeconds?: number
 }

@@ -122,6 +122,7 @@ const OWN: ReadonlySet<string> = new Set([
   'leader.sparesFollowers',
   'leader.timeoutMs',
   'leader.autoHandOver',
+  'moveClientsWhenSlow',
   'snapshot.logSizeFactor',
   'ssl.allowWeakCertificates',
   'ssl.quorum.allowWeakCertificates',

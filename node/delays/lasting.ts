@@ -26,6 +26,14 @@ export class Lasting<T> {
     return new Map(lasting.map(([key, { value }]) => [key, value]))
   }
 
+  /** The lasting conditions that aren't about to be forgotten. */
+  get confirmed(): readonly T[] {
+    const confirmed = [...this.#tracked.values()].filter(
+      ({ creditMs }) => creditMs >= LASTS_FROM_MS,
+    )
+    return confirmed.map(({ value }) => value)
+  }
+
   /** `holding` has the conditions that hold at this moment. */
   update(holding: ReadonlyMap<string, T>, nowMs: number): void {
     const elapsedMs = nowMs - this.#updatedAtMs

@@ -1,11 +1,13 @@
 /**
  * Acts on what the members have measured (decision 20): it logs lasting findings, hands over the
- * leadership when another voter is clearly faster, and tells which voters are poor successors.
+ * leadership when another voter is clearly faster, tells which voters are poor successors, and
+ * moves the clients away from a learner that is slow.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
+import { Evacuation, isSlowerThanOthers } from '../delays/evacuation.ts'
 import { type DelayFinding, findingsOf, findingText, keyOf } from '../delays/findings.ts'
 import { Lasting } from '../delays/lasting.ts'
 import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measurements.ts'
@@ -33,6 +35,8 @@ interface DelayWatchOptions {
   readonly mayHandOver: boolean
   /** `extraWaitMs` is added to the time that the successor has for its answers. */
   readonly handOver: (to: PeerId, extraWaitMs: number) => void
+  /** Disconnects this share of the clients that may be moved. */
+  readonly moveClients: (percentage: number) => void
 }
 
 /** What one member knows about the delays in its ensemble. */
@@ -49,6 +53,7 @@ export class DelayWatch {
   readonly #options: DelayWatchOptions
   readonly #findings = new Lasting<DelayFinding>()
   readonly #slowAsLeader = new Lasting<true>()
+  readonly #evacuation = new Evacuation()
   #alarm: Alarm | undefined = undefined
   /** The last automatic hand-over that this member has begun. */
   #attempt: { readonly epoch: number; readonly endsAtMs: number } | undefined = undefined
@@ -113,6 +118,11 @@ export class DelayWatch {
     const reports = this.measurements.reports(nowMs)
     this.#logFindings(findingsOf(reports, voters), member, nowMs)
     this.#handOverIfSlow(reports, member, nowMs)
+    const { me, moveClients } = this.#options
+    const findings = this.#findings.confirmed
+    const isSlow = leader !== undefined && isSlowerThanOthers(me, leader, voters, findings)
+    const percentage = this.#evacuation.next(isSlow, nowMs)
+    if (percentage !== undefined) moveClients(percentage)
   }
 
   /** A finding is logged by the leader, and by the member that it names. */

@@ -65,6 +65,7 @@ function leader(
     isLowOnSpace: () => false,
     onSnapshotTurn: NOTHING,
     mayHandOver: true,
+    moveClients: NOTHING,
     ...options,
   })
   const disk = {

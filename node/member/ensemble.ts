@@ -48,6 +48,8 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly treeLimits?: TreeLimitStore
   /** `leader.autoHandOver`. */
   readonly mayHandOver: boolean
+  /** This member is slow, so this share of its clients should go to the other members. */
+  readonly moveClients: (percentage: number) => void
   /** This member may write the snapshot for which it has asked `shared`. */
   readonly onSnapshotTurn: () => void
 }

@@ -11,13 +11,16 @@ import type { Pipeline } from './pipeline.ts'
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500
-/** A connection that is never without a pending request for this long is left open. */
+/** A connection that is never without a pending request for this long is normally left open. */
 export const SHED_MAX_MS: number = 2 * DRAIN_PAUSE_WAIT_MS
 
 export class Shedding {
   readonly #closer: IdleCloser
   readonly #chosen: Set<Connection>
   readonly #endMs: number
+  readonly #pipeline: Pipeline
+  readonly #closesBusy: boolean
+  #closedBusy = 0
 
   /** Begins to shed. Returns undefined if the member is already shedding or draining. */
   static begin(pipeline: Pipeline, request: ShedRequest, nowMs: number): Shedding | undefined {
@@ -45,10 +48,12 @@ export class Shedding {
     this.#closer = new IdleCloser(pipeline, this.#chosen, 'shed_connections', nowMs)
     this.#closer.mayClose = mayClose
     this.#endMs = nowMs + SHED_MAX_MS
+    this.#pipeline = pipeline
+    this.#closesBusy = request.closesBusy === true
   }
 
   get closedCount(): number {
-    return this.#closer.closedCount
+    return this.#closer.closedCount + this.#closedBusy
   }
 
   /** Returns true when the shedding is over. Call it right after the sockets were read. */
@@ -57,7 +62,14 @@ export class Shedding {
     for (const connection of this.#chosen) if (!connection.isOpen) this.#chosen.delete(connection)
     if (this.#chosen.size > 0 && nowMs < this.#endMs) return false
     this.#closer.stop()
+    if (this.#closesBusy) this.#pipeline.turn(() => this.#closeBusy())
     return true
+  }
+
+  #closeBusy(): void {
+    const busy = [...this.#chosen].filter(this.#closer.mayClose)
+    for (const connection of busy) connection.close('shed_connections')
+    this.#closedBusy = busy.length
   }
 }
 

@@ -183,6 +183,14 @@ export class QuorumKeys {
     'quorum.compression',
     choice('auto', ['auto', 'always', 'never']),
   )
+  /**
+   * Which clients a follower or observer [disconnects](../operate/rebalance.md#a-slow-member) when
+   * it has been much slower than the other members for a while. Specific to zkcluster.
+   */
+  moveClientsWhenSlow: Key<'withoutEphemerals' | 'all' | 'none'> = both(
+    'moveClientsWhenSlow',
+    choice('withoutEphemerals', ['withoutEphemerals', 'all', 'none']),
+  )
   /** Port on which followers accept observers. 0 disables it. */
   observerMasterPort: Key<number> = zooCfg('observerMasterPort', integerValue(0, '', PORTS))
   observer: ObserverKeys = new ObserverKeys()

@@ -150,6 +150,33 @@ async function successorWithClosedPort(ensemble: Ensemble): Promise<void> {
   await within(ensemble, 500, 'the other voter succeeds', () => open!.isLeading)
 }
 
+/** Each client of this scene knows all members. */
+function slowFollowerIsLeft(slowDown: Slowdown): Scene['play'] {
+  return async ensemble => {
+    const { clients, machines } = ensemble
+    const leader = await warmUp(ensemble)
+    const clientsOf = (member: Machine) =>
+      clients.filter(each => each.isConnected && each.machine === member)
+    const [slow] = others(ensemble, leader).sort(
+      (a, b) => clientsOf(b).length - clientsOf(a).length,
+    )
+    const kept = machines.filter(each => each !== slow).flatMap(clientsOf)
+    const sockets = kept.map(({ socket }) => socket)
+    slowDown(ensemble, slow)
+    await within(ensemble, 2 * RECOVERY_MS, 'the clients leave', () => clientsOf(slow).length === 0)
+    invariant(
+      kept.every(({ socket }, i) => socket === sockets[i]),
+      'the other clients stay',
+    )
+  }
+}
+
+const ROAMING: Partial<Scene> = {
+  size: { voters: 3, observers: 1, clients: 8, timeoutsMs: [40_000] },
+  settings: ['tickTime=2000', 'observerMasterPort=0', 'moveClientsWhenSlow=all'],
+  seeds: 2,
+}
+
 function setting(voters = 3, ...settings: readonly string[]): Partial<Scene> {
   const size = { ...members(voters, 0), timeoutsMs: [40_000] }
   return { size, settings: ['tickTime=2000', ...settings], seeds: 2 }
@@ -200,6 +227,12 @@ export const SLOW_MEMBERS: readonly Scene[] = [
     ...setting(),
     size: { ...members(3, 0), hasApache: true },
   }),
+  scene('clients leave a member whose links lose packets', slowFollowerIsLeft(lossy), ROAMING),
+  scene(
+    'clients leave a member that keeps pausing',
+    slowFollowerIsLeft(pausing(1000, 3000)),
+    ROAMING,
+  ),
   scene('every leader is slow', everyLeaderIsSlow, { ...setting(), seeds: 1 }),
   scene('a successor with a closed quorum port', successorWithClosedPort, setting()),
 ]

@@ -1,0 +1,44 @@
+/** Decides when a follower or observer that is slow sends its clients to the other members. */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import type { DelayFinding } from './findings.ts'
+
+/** The share of the remaining clients in each round, so that they don't all reconnect at once. */
+const ROUND_PERCENTAGES = [25, 50, 100]
+/** The first round waits as long, so that a member that recovers soon keeps its clients. */
+const ROUND_EVERY_MS = 6000
+/** Clients that know no other member come back, and must not be disconnected all the time. */
+const REPEAT_AFTER_MS = 600_000
+
+export class Evacuation {
+  #round = 0
+  /** Undefined while this member isn't slow. */
+  #dueAtMs: number | undefined = undefined
+  #restsUntilMs = Number.NEGATIVE_INFINITY
+
+  /** Returns the percentage of the clients to disconnect now, if any. */
+  next(isSlow: boolean, nowMs: number): number | undefined {
+    this.#dueAtMs = isSlow ? (this.#dueAtMs ?? nowMs + ROUND_EVERY_MS) : undefined
+    if (this.#dueAtMs === undefined || nowMs < Math.max(this.#dueAtMs, this.#restsUntilMs)) {
+      return undefined
+    }
+    const percentage = ROUND_PERCENTAGES[this.#round]
+    this.#round = (this.#round + 1) % ROUND_PERCENTAGES.length
+    this.#dueAtMs = nowMs + ROUND_EVERY_MS
+    if (this.#round === 0) this.#restsUntilMs = nowMs + REPEAT_AFTER_MS
+    return percentage
+  }
+}
+
+/** Whether the member is slow, while the leader and most voters are not. */
+export function isSlowerThanOthers(
+  me: PeerId,
+  leader: PeerId,
+  voters: readonly PeerId[],
+  findings: readonly DelayFinding[],
+): boolean {
+  const slow = findings
+    .filter(({ kind }) => kind === 'cpu' || kind === 'network')
+    .map(({ member }) => member)
+  const well = voters.filter(id => !slow.includes(id))
+  return slow.includes(me) && well.includes(leader) && well.length * 2 > voters.length
+}
