@@ -1,10 +1,14 @@
 /** An administrator who does literally what `zk doctor` and the manual say. */
 import { ok } from 'node:assert/strict'
 import { join } from 'node:path'
+import { parseAcl } from '../../cli/acl-text.ts'
 import type { Check, Finding, Report } from '../../cli/doctor/report.ts'
+import type { ZkClient } from '../../client/client.ts'
+import { connect } from '../../client/io/index.ts'
 import type { Ensemble } from '../interop/ensemble/ensemble.ts'
 import { SECRET } from '../interop/ensemble/super.ts'
 import { capture, run } from '../interop/peers/command.ts'
+import { STEP_MS } from './jvm.ts'
 
 const ZK = join(import.meta.dirname, '..', '..', 'cli', 'io', 'zk.ts')
 const LOGIN = { env: { ZK_AUTH: `digest:${SECRET}` } }
@@ -13,15 +17,25 @@ const LOGIN = { env: { ZK_AUTH: `digest:${SECRET}` } }
 const BY_CHANCE: readonly Check[] = ['disk', 'balance']
 
 export class Administrator {
+  /** The addresses of all members. */
+  readonly servers: string
   readonly #ensemble: Ensemble
 
   constructor(ensemble: Ensemble) {
     this.#ensemble = ensemble
+    this.servers = ensemble.members.map(({ server }) => server.connectString).join()
   }
 
-  /** Runs a command of `zk` as the super user, and returns its output. */
-  zk(...words: readonly string[]): Promise<string> {
-    return run(process.execPath, this.#commandLine(words), LOGIN)
+  /** Does the work in a new session of the super user. */
+  async with<T>(work: (zk: ZkClient) => Promise<T>): Promise<T> {
+    const auth = [{ scheme: 'digest', auth: SECRET }]
+    await using zk = await connect(this.servers, { auth, connectTimeoutMs: STEP_MS })
+    return await work(zk)
+  }
+
+  async read(path: string): Promise<string> {
+    const { data } = await this.with(zk => zk.getData(path))
+    return Buffer.from(data ?? []).toString()
   }
 
   async findings(): Promise<readonly Finding[]> {
@@ -38,24 +52,24 @@ export class Administrator {
     for (const { text, remedy } of findings) {
       const [, command] = /`zk (setAcl [^`]+)`/.exec(remedy) ?? []
       ok(command !== undefined, `The test can't follow this advice: ${text} ${remedy}`)
-      await this.zk(...command.split(' '))
+      await run(process.execPath, this.#commandLine(command.split(' ')), LOGIN)
     }
     return findings.map(({ check }) => check)
   }
 
   /** Does what the operator does for a ZkNode with one user. */
   async createZkNode(path: string, user: string): Promise<void> {
-    await this.zk('create', path, '', `sasl:${user}:cdrwa`)
+    await this.with(zk => zk.create(path, null, { acl: parseAcl(`sasl:${user}:cdrwa`) }))
   }
 
   /** Sets the ACLs that the operator sets for `auth.closeRoot`. */
   async closeRoot(rootUsers: readonly string[]): Promise<void> {
     const acl = ['sasl:authenticated:r', ...rootUsers.map(user => `sasl:${user}:cdrwa`)].join()
-    for (const path of ['/', '/zookeeper', '/zookeeper/quota']) await this.zk('setAcl', path, acl)
+    const paths = ['/', '/zookeeper', '/zookeeper/quota']
+    await this.with(zk => Promise.all(paths.map(path => zk.setAcl(path, parseAcl(acl)))))
   }
 
   #commandLine(words: readonly string[]): readonly string[] {
-    const servers = this.#ensemble.members.map(({ server }) => server.connectString)
-    return [ZK, '-server', servers.join(), ...words]
+    return [ZK, '-server', this.servers, ...words]
   }
 }

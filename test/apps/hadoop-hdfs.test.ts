@@ -53,7 +53,7 @@ async function start({ jvms, servers, administrator }: Scene): Promise<Applicati
   const controllers = pairOf('controller', CONTROLLER, /Successfully transitioned/)
   const startAll = async () => void (await Promise.all([nameNodes.start(), controllers.start()]))
   const active = async () => {
-    const lock = await administrator.zk('get', '/hadoop-ha/ns/ActiveStandbyElectorLock')
+    const lock = await administrator.read('/hadoop-ha/ns/ActiveStandbyElectorLock')
     return ['nn0', 'nn1'].findIndex(id => lock.includes(id))
   }
   await startAll()

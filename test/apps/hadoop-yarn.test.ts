@@ -43,7 +43,7 @@ async function start({ jvms, servers, administrator }: Scene): Promise<Applicati
   const managers = new Pair(startManager, /Session connected/)
   const active = async () => {
     const lock = '/yarn-leader-election/yarn/ActiveStandbyElectorLock'
-    const holder = await administrator.zk('get', lock)
+    const holder = await administrator.read(lock)
     return IDS.findIndex(id => holder.includes(id))
   }
   await Promise.all([jvms.compile('YarnStore'), managers.start()])

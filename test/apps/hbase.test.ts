@@ -62,7 +62,10 @@ async function start({ jvms, servers, administrator }: Scene): Promise<Applicati
       regionServer = await startAll()
     },
     startAnother: () => startMaster(2),
-    check: async () => match(await administrator.zk('ls', '/hbase/rs'), /localhost,\d+/),
+    check: async () => {
+      const { children } = await administrator.with(zk => zk.getChildren('/hbase/rs'))
+      match(children.join(), /^localhost,\d+/)
+    },
   }
 }
 

@@ -22,7 +22,7 @@ async function start({ jvms, servers, administrator }: Scene): Promise<Applicati
     store: storeOf(jvms.talkTo('Helix', servers, 'user')),
     failOver: () =>
       controllers.failOver(async () => {
-        const leader = await administrator.zk('get', '/PinotCluster/CONTROLLER/LEADER')
+        const leader = await administrator.read('/PinotCluster/CONTROLLER/LEADER')
         return Number(/controller_(\d)/.exec(leader)?.[1])
       }),
     restart: async () => {

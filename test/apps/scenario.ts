@@ -72,8 +72,8 @@ export async function testApplication(t: TestContext, plan: Plan): Promise<void>
   }
   const cfg = { ...CFG, ...(user !== undefined && LOGINS), ...plan.cfg }
   await withEnsemble([OURS, OURS, OURS], { cfg, jvm }, async ensemble => {
-    const servers = ensemble.members.map(({ server }) => server.connectString).join()
-    const scene = { jvms, ensemble, servers, administrator: new Administrator(ensemble) }
+    const administrator = new Administrator(ensemble)
+    const scene = { jvms, ensemble, servers: administrator.servers, administrator }
     let hasFailed = true
     try {
       await goThrough(t, scene, await plan.start(scene), user)

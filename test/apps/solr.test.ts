@@ -1,7 +1,8 @@
 /** SolrCloud with two nodes, a login and ACLs. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { dirname } from 'node:path'
 import { test } from 'node:test'
+import { parseAcl } from '../../cli/acl-text.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { commandBlocks } from '../../tools/manual.ts'
 import { until } from '../interop/harness/wait.ts'
@@ -108,8 +109,8 @@ async function start({ jvms, servers, administrator }: Scene): Promise<Applicati
       const { zkStatus } = await ask('admin/zookeeper/status')
       deepEqual(zkStatus.errors ?? [], [])
       equal(zkStatus.status, 'green')
-      const acl = await administrator.zk('getAcl', '/solr/live_nodes')
-      match(acl, /^'sasl,'solr\n: cdrwa\n'world,'anyone\n: r\n$/)
+      const { acl } = await administrator.with(zk => zk.getAcl('/solr/live_nodes'))
+      deepEqual(acl, parseAcl('sasl:solr:cdrwa,world:anyone:r'))
     },
   }
 }
