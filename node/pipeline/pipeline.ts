@@ -305,6 +305,7 @@ export class Pipeline implements ConnectionOwner {
 
   /** The socket is gone. Requests that came before, such as a closeSession, get a last turn. */
   broke(connection: Connection, reason: string): void {
+    if (!connection.isOpen) return
     if (connection.isQueued) connection.brokenBy ??= reason
     else this.turn(() => connection.close(reason))
   }

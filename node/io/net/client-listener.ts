@@ -166,11 +166,13 @@ export function serveClient(
   // Requests that arrived before the end may still be queued.
   socket.allowHalfOpen = true
   socket.on('end', () => {
-    if (connection.isOpen) member.metrics.connection_drop_count.value++
+    if (!connection.isOpen) return
+    member.metrics.connection_drop_count.value++
     pipeline.turn(() => connection.hangUp())
   })
   socket.on('error', error => pipeline.broke(connection, error.message))
   socket.on('close', () => {
+    transport.closed()
     pipeline.broke(connection, 'the connection broke')
     pipeline.memory.forget(connection)
   })

@@ -30,6 +30,7 @@ export class SocketTransport implements Transport {
   /** Set while output is written slice by slice. The socket would join all that it has queued. */
   #backlog: Buffer[] | undefined = undefined
   #backlogBytes = 0
+  #lastWordsLimit: NodeJS.Timeout | undefined = undefined
 
   /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
   constructor(socket: Duplex, tcp?: Socket) {
@@ -87,8 +88,12 @@ export class SocketTransport implements Transport {
     // make the kernel reset the connection before the client has read the last replies.
     this.resume()
     // A client that does not close its side must not keep this socket open.
-    const limit = setTimeout(() => this.reset(), LAST_WORDS_MS)
-    this.#socket.once('close', () => clearTimeout(limit))
+    this.#lastWordsLimit = setTimeout(() => this.reset(), LAST_WORDS_MS).unref()
+  }
+
+  /** Call this when the socket has closed. */
+  closed(): void {
+    clearTimeout(this.#lastWordsLimit)
   }
 
   destroy(): void {
