@@ -45,7 +45,7 @@ export interface Timers {
 export interface EventLoop
   extends Pick<Clock, 'monotonicMs'>,
     Required<Pick<Timers, 'soon' | 'nextRound'>> {
-  /** The CPU time of the process. A container with a small CPU limit stands still most of the time. */
+  /** The CPU time of the process. With a small CPU limit, it stands still most of the time. */
   cpuMs(): number
   /** Grows in each round that accepts a connection on any port. More may be waiting then. */
   acceptedCount(): number

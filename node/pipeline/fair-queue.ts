@@ -35,8 +35,8 @@ const FADE_MS = 1000
 /** Sending is charged at a flat rate, because the kernel may run the receiver within that call. */
 const SEND_MS = 0.01
 /**
- * A turn is charged no more than its bytes can explain. The rest was a garbage collection or a pause
- * of the process, which must not cost a client its rank.
+ * A turn is charged no more than its bytes can explain. The rest was a garbage collection or a
+ * pause of the process, which must not cost a client its rank.
  */
 const CHARGED_MAX_MS = 0.1
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
