@@ -272,7 +272,9 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: A ZooKeeper ensemble that the operator manages.
+        description: A ZooKeeper ensemble that the operator manages. Its name can
+          have up to 52 characters, or 40 if you set `spec.observers`, and must not
+          end in `-observers`.
         properties:
           apiVersion:
             type: string
@@ -290,7 +292,8 @@ spec:
                   how that ensemble was installed: with Bitnami''s chart, Pinot''s
                   chart or pravega''s operator. You can''t change or remove this field
                   later, because the ZkCluster keeps the old ensemble''s data directories,
-                  PVC names and Service names. See docs/migrate/volumes.md.'
+                  PVC names and Service names. See docs/migrate/volumes.md. This field
+                  can''t be combined with ephemeral storage.'
                 enum:
                 - Bitnami
                 - Pravega
@@ -324,7 +327,8 @@ spec:
                     description: Makes the members authenticate each other with a
                       password. Enabling or disabling this in a running ensemble takes
                       three rolling restarts. Changing the user name or the password
-                      needs no restart.
+                      needs no restart. If you use `kerberos`, set `kerberos.members`
+                      instead.
                     properties:
                       password:
                         description: Reads the password from a Secret that you provide.
@@ -670,7 +674,13 @@ spec:
                 default: {}
                 description: 'Additional zoo.cfg settings, such as `maxClientCnxns:
                   "300"`. Changing them causes a rolling restart, except for `4lw.commands.whitelist`,
-                  which members reload while they run.'
+                  which members reload while they run. You can''t set the keys that
+                  the operator manages, such as directories, ports, server lines,
+                  TLS, authentication providers, the AdminServer and metrics. Passwords
+                  aren''t allowed either, so pass them from a Secret through `pod.env`.
+                  One change may raise or lower `tickTime`, `initLimit` or `syncLimit`
+                  by at most a factor of four, because members with old and new values
+                  have to work together during the restart.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
@@ -1128,7 +1138,9 @@ spec:
                 description: Migrates a running ZooKeeper ensemble into this new cluster,
                   while the clients keep their sessions. If you remove this field
                   during the migration, the migration pauses until you add it again.
-                  The field has no effect once the migration has finished.
+                  The field has no effect once the migration has finished. It can't
+                  be combined with `adoptFrom`, `firstId`, a restore or ephemeral
+                  storage.
                 properties:
                   accept:
                     description: Obstacles from `status.migration.obstacles` that
@@ -1351,7 +1363,7 @@ spec:
                     default: false
                     description: Reserves these observers for clients of the pool's
                       own Service. By default, the cluster's client Service also sends
-                      clients to them.
+                      clients to them. A dedicated pool can't autoscale down to 0.
                     type: boolean
                   maxUnavailable:
                     default: 34%
@@ -1493,7 +1505,8 @@ spec:
                         default: Preferred
                         description: Whether the voters must run on different nodes.
                           For an observer pool, it applies to the observers of that
-                          pool.
+                          pool. In YAML, write `"Off"` in quotes, because it would
+                          otherwise be read as false.
                         enum:
                         - Preferred
                         - Required
@@ -1703,6 +1716,8 @@ spec:
                     default: Preferred
                     description: Whether the voters must run on different nodes. For
                       an observer pool, it applies to the observers of that pool.
+                      In YAML, write `"Off"` in quotes, because it would otherwise
+                      be read as false.
                     enum:
                     - Preferred
                     - Required
@@ -1753,7 +1768,9 @@ spec:
                     description: Additional environment variables for the ZooKeeper
                       container. Flags in `SERVER_JVMFLAGS` and `JVMFLAGS` are added
                       to the flags that the operator sets. For passwords, refer to
-                      a Secret with `valueFrom.secretKeyRef`.
+                      a Secret with `valueFrom.secretKeyRef`. You can't set `POD_NAME`,
+                      variables that start with `ZK_POD_`, or a `superDigest` flag,
+                      because the operator sets them.
                     items:
                       description: An entry in the standard Kubernetes format.
                       properties:
@@ -1933,7 +1950,8 @@ spec:
                     type: integer
                   volumeMounts:
                     description: Where to mount the additional volumes in the ZooKeeper
-                      container.
+                      container. The operator already uses `/data` and several directories
+                      in `/etc/zkcluster`.
                     items:
                       description: An entry in the standard Kubernetes format.
                       properties:
@@ -1955,7 +1973,10 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   volumes:
-                    description: Additional volumes for the pods.
+                    description: Additional volumes for the pods. The names `data`,
+                      `config` and `ensemble` are reserved, and so are the names of
+                      the volumes that the operator adds for logs, TLS, Kerberos or
+                      the dashboard.
                     items:
                       description: An entry in the standard Kubernetes format.
                       properties:
@@ -2169,7 +2190,9 @@ spec:
                   the latest state. Clients can connect once the restore has finished.
                   This field has no effect on an existing ensemble. If PVCs of this
                   cluster already exist, the operator keeps their data, and reports
-                  `ClaimInTheWay` if you asked for a different point in time.
+                  `ClaimInTheWay` if you asked for a different point in time. Set
+                  at most one of `at`, `before` and `snapshot`. A restore needs persistent
+                  storage.
                 properties:
                   at:
                     description: The point in time to restore, as a timestamp or a
@@ -2337,7 +2360,7 @@ spec:
                 default: false
                 description: Stops all members and the backup pod, but keeps the PVCs
                   and Services. When you set it back to false, the ensemble starts
-                  again with its data.
+                  again with its data. This isn't possible with ephemeral storage.
                 type: boolean
               storage:
                 default: {}
@@ -2365,7 +2388,8 @@ spec:
                         description: Name of a VolumeSnapshot that a new ensemble
                           starts from. It can be a snapshot of this volume from any
                           voter. The operator only uses it to create the first voter,
-                          so you can remove the field afterwards.
+                          so you can remove the field afterwards. If you have a separate
+                          log volume, set this field for both volumes.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2399,7 +2423,8 @@ spec:
                       volumes. A replaced pod starts empty, and copies the data from
                       the other members. If a majority of the pods are lost at the
                       same time, all data is lost and you have to recreate the ZkCluster.
-                      An ensemble with a single voter restarts empty by itself.
+                      An ensemble with a single voter restarts empty by itself. You
+                      can't change this field later.
                     type: boolean
                     x-kubernetes-validations:
                     - message: 'ephemeral: cannot be changed'
@@ -2412,7 +2437,8 @@ spec:
                         description: Name of a VolumeSnapshot that a new ensemble
                           starts from. It can be a snapshot of this volume from any
                           voter. The operator only uses it to create the first voter,
-                          so you can remove the field afterwards.
+                          so you can remove the field afterwards. If you have a separate
+                          log volume, set this field for both volumes.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2478,7 +2504,8 @@ spec:
                     confined:
                       description: Restricts the ZkUsers of this namespace to `paths`.
                         They can't read, change or watch other znodes, even if an
-                        ACL would allow it.
+                        ACL would allow it. This needs `auth.required`, because anonymous
+                        clients can't be restricted.
                       type: boolean
                     namespace:
                       description: Name of the namespace. `*` matches every namespace
@@ -2593,9 +2620,11 @@ spec:
                         type: string
                       secretName:
                         description: Name of a Secret with your own certificate for
-                          connections between members. Use a dedicated CA, because
-                          any program with a certificate from the CA in `ca.crt` can
-                          join the ensemble. You can't change this field later.
+                          connections between members. Use a dedicated CA and a different
+                          Secret than for clients, because any program with a certificate
+                          from the CA in `ca.crt` can join the ensemble. To add, change
+                          or remove this field, you first have to turn off TLS between
+                          members.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -4071,13 +4100,15 @@ spec:
               clusterNamespace:
                 description: Namespace of the ZkCluster. Defaults to the namespace
                   of this object. A ZkCluster in another namespace must list this
-                  object's namespace in `spec.tenants`.
+                  object's namespace in `spec.tenants`. You can't change this field
+                  later.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
               path:
                 description: Path of the znode at the root of the subtree. It must
-                  not overlap with the subtree of another ZkNode.
+                  not overlap with the subtree of another ZkNode. You can't change
+                  this field later.
                 maxLength: 512
                 pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                 type: string
@@ -4278,7 +4309,7 @@ spec:
       openAPIV3Schema:
         description: A pool of observers for a ZkCluster in the same namespace. Observers
           serve clients, but don't vote. You can resize the pool with `kubectl scale`
-          or an autoscaler.
+          or an autoscaler. Its name can have up to 40 characters.
         properties:
           apiVersion:
             type: string
@@ -4383,7 +4414,7 @@ spec:
                 default: false
                 description: Reserves these observers for clients of the pool's own
                   Service. By default, the cluster's client Service also sends clients
-                  to them.
+                  to them. A dedicated pool can't autoscale down to 0.
                 type: boolean
               maxUnavailable:
                 default: 34%
@@ -4524,6 +4555,8 @@ spec:
                     default: Preferred
                     description: Whether the voters must run on different nodes. For
                       an observer pool, it applies to the observers of that pool.
+                      In YAML, write `"Off"` in quotes, because it would otherwise
+                      be read as false.
                     enum:
                     - Preferred
                     - Required
@@ -5075,7 +5108,8 @@ spec:
               clusterNamespace:
                 description: Namespace of the ZkCluster. Defaults to the namespace
                   of this object. A ZkCluster in another namespace must list this
-                  object's namespace in `spec.tenants`.
+                  object's namespace in `spec.tenants`. You can't change this field
+                  later.
                 maxLength: 63
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
@@ -5141,7 +5175,7 @@ spec:
               username:
                 description: The login name, which defaults to the name of this object.
                   If the ZkUser is in a different namespace than the cluster, it logs
-                  in as `<namespace>/<username>`.
+                  in as `<namespace>/<username>`. You can't change this field later.
                 maxLength: 63
                 pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                 type: string

@@ -71,7 +71,8 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A ZooKeeper ensemble that the operator manages.
+          description: A ZooKeeper ensemble that the operator manages. Its name can have up to 52 characters,
+            or 40 if you set `spec.observers`, and must not end in `-observers`.
           required:
             - spec
           properties:
@@ -128,7 +129,8 @@ spec:
                     dedicated:
                       type: boolean
                       description: Reserves these observers for clients of the pool's own Service. By default, the
-                        cluster's client Service also sends clients to them.
+                        cluster's client Service also sends clients to them. A dedicated pool can't
+                        autoscale down to 0.
                       default: false
                     resources:
                       type: object
@@ -191,7 +193,8 @@ spec:
                             - Required
                             - "Off"
                           description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                            observers of that pool.
+                            observers of that pool. In YAML, write `"Off"` in quotes, because it
+                            would otherwise be read as false.
                           default: Preferred
                         separateZones:
                           type: boolean
@@ -516,9 +519,14 @@ spec:
                     type: string
                     maxLength: 1024
                     pattern: ^[^\n\r]*$
-                  description: 'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes a
+                  description: "Additional zoo.cfg settings, such as `maxClientCnxns: \"300\"`. Changing them causes a
                     rolling restart, except for `4lw.commands.whitelist`, which members reload while
-                    they run.'
+                    they run. You can't set the keys that the operator manages, such as directories,
+                    ports, server lines, TLS, authentication providers, the AdminServer and metrics.
+                    Passwords aren't allowed either, so pass them from a Secret through `pod.env`.
+                    One change may raise or lower `tickTime`, `initLimit` or `syncLimit` by at most
+                    a factor of four, because members with old and new values have to work together
+                    during the restart."
                   default: {}
                   x-kubernetes-validations:
                     - rule: self.all(key, !(key in ['dataDir', 'dataLogDir', 'clientPort', 'clientPortAddress',
@@ -597,7 +605,8 @@ spec:
                       description: Stores the data in the pods instead of on persistent volumes. A replaced pod starts
                         empty, and copies the data from the other members. If a majority of the pods
                         are lost at the same time, all data is lost and you have to recreate the
-                        ZkCluster. An ensemble with a single voter restarts empty by itself.
+                        ZkCluster. An ensemble with a single voter restarts empty by itself. You
+                        can't change this field later.
                       default: false
                       x-kubernetes-validations:
                         - rule: self == oldSelf
@@ -627,7 +636,8 @@ spec:
                           maxLength: 253
                           description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
                             volume from any voter. The operator only uses it to create the first
-                            voter, so you can remove the field afterwards.
+                            voter, so you can remove the field afterwards. If you have a separate
+                            log volume, set this field for both volumes.
                       description: The volume for snapshots and the dynamic configuration. It also holds the transaction
                         logs, unless you set `log`.
                       default: {}
@@ -660,7 +670,8 @@ spec:
                           maxLength: 253
                           description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
                             volume from any voter. The operator only uses it to create the first
-                            voter, so you can remove the field afterwards.
+                            voter, so you can remove the field afterwards. If you have a separate
+                            log volume, set this field for both volumes.
                       description: A separate volume for transaction logs. You can only set this field when you create the
                         cluster.
                       x-kubernetes-validations:
@@ -713,7 +724,8 @@ spec:
                     same name as this ZkCluster. The value says how that ensemble was installed:
                     with Bitnami's chart, Pinot's chart or pravega's operator. You can't change or
                     remove this field later, because the ZkCluster keeps the old ensemble's data
-                    directories, PVC names and Service names. See docs/migrate/volumes.md."
+                    directories, PVC names and Service names. See docs/migrate/volumes.md. This
+                    field can't be combined with ephemeral storage."
                 backup:
                   type: object
                   required:
@@ -1048,7 +1060,8 @@ spec:
                   description: Restores a new ensemble from a backup, by default to the latest state. Clients can
                     connect once the restore has finished. This field has no effect on an existing
                     ensemble. If PVCs of this cluster already exist, the operator keeps their data,
-                    and reports `ClaimInTheWay` if you asked for a different point in time.
+                    and reports `ClaimInTheWay` if you asked for a different point in time. Set at
+                    most one of `at`, `before` and `snapshot`. A restore needs persistent storage.
                   x-kubernetes-validations:
                     - rule: "[has(self.at), has(self.before), has(self.snapshot)].filter(each, each).size() <= 1"
                       message: expected only one of at, before and snapshot
@@ -1132,7 +1145,8 @@ spec:
                   description: Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep
                     their sessions. If you remove this field during the migration, the migration
                     pauses until you add it again. The field has no effect once the migration has
-                    finished.
+                    finished. It can't be combined with `adoptFrom`, `firstId`, a restore or
+                    ephemeral storage.
                 resources:
                   type: object
                   properties:
@@ -1194,7 +1208,8 @@ spec:
                         - Required
                         - "Off"
                       description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                        observers of that pool.
+                        observers of that pool. In YAML, write `"Off"` in quotes, because it would
+                        otherwise be read as false.
                       default: Preferred
                     separateZones:
                       type: boolean
@@ -1582,8 +1597,10 @@ spec:
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
                           description: Name of a Secret with your own certificate for connections between members. Use a
-                            dedicated CA, because any program with a certificate from the CA in
-                            `ca.crt` can join the ensemble. You can't change this field later.
+                            dedicated CA and a different Secret than for clients, because any
+                            program with a certificate from the CA in `ca.crt` can join the
+                            ensemble. To add, change or remove this field, you first have to turn
+                            off TLS between members.
                           x-kubernetes-validations:
                             - rule: self == oldSelf
                               message: "secretName: cannot be changed, because members with the old and the new one might not
@@ -1735,7 +1752,8 @@ spec:
                             operator generates a password.
                       description: Makes the members authenticate each other with a password. Enabling or disabling this
                         in a running ensemble takes three rolling restarts. Changing the user name
-                        or the password needs no restart.
+                        or the password needs no restart. If you use `kerberos`, set
+                        `kerberos.members` instead.
                   description: Enables password authentication, so that clients can log in as ZkUsers. It also makes
                     the members enforce hard quotas. Adding or removing this field causes a rolling
                     restart.
@@ -1772,7 +1790,8 @@ spec:
                       confined:
                         type: boolean
                         description: Restricts the ZkUsers of this namespace to `paths`. They can't read, change or watch
-                          other znodes, even if an ACL would allow it.
+                          other znodes, even if an ACL would allow it. This needs `auth.required`,
+                          because anonymous clients can't be restricted.
                       quota:
                         type: object
                         properties:
@@ -2021,7 +2040,9 @@ spec:
                         description: An entry in the standard Kubernetes format.
                       description: Additional environment variables for the ZooKeeper container. Flags in
                         `SERVER_JVMFLAGS` and `JVMFLAGS` are added to the flags that the operator
-                        sets. For passwords, refer to a Secret with `valueFrom.secretKeyRef`.
+                        sets. For passwords, refer to a Secret with `valueFrom.secretKeyRef`. You
+                        can't set `POD_NAME`, variables that start with `ZK_POD_`, or a
+                        `superDigest` flag, because the operator sets them.
                     envFrom:
                       type: array
                       maxItems: 64
@@ -2065,7 +2086,9 @@ spec:
                             maxLength: 253
                             description: The name, which must be unique within this list.
                         description: An entry in the standard Kubernetes format.
-                      description: Additional volumes for the pods.
+                      description: Additional volumes for the pods. The names `data`, `config` and `ensemble` are
+                        reserved, and so are the names of the volumes that the operator adds for
+                        logs, TLS, Kerberos or the dashboard.
                     volumeMounts:
                       type: array
                       maxItems: 64
@@ -2086,7 +2109,8 @@ spec:
                             maxLength: 2048
                             description: The path at which the volume is mounted.
                         description: An entry in the standard Kubernetes format.
-                      description: Where to mount the additional volumes in the ZooKeeper container.
+                      description: Where to mount the additional volumes in the ZooKeeper container. The operator already
+                        uses `/data` and several directories in `/etc/zkcluster`.
                     sidecars:
                       type: array
                       maxItems: 64
@@ -2286,7 +2310,8 @@ spec:
                 stopped:
                   type: boolean
                   description: Stops all members and the backup pod, but keeps the PVCs and Services. When you set it
-                    back to false, the ensemble starts again with its data.
+                    back to false, the ensemble starts again with its data. This isn't possible with
+                    ephemeral storage.
                   default: false
               description: The desired state of the ensemble.
               default: {}

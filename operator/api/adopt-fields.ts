@@ -9,7 +9,7 @@ export const ADOPT_FROM: Field = {
     "name as this ZkCluster. The value says how that ensemble was installed: with Bitnami's " +
     "chart, Pinot's chart or pravega's operator. You can't change or remove this field later, " +
     "because the ZkCluster keeps the old ensemble's data directories, PVC names and Service " +
-    'names. See docs/migrate/volumes.md.',
+    "names. See docs/migrate/volumes.md. This field can't be combined with ephemeral storage.",
 }
 
 export const ADOPT_RULES: readonly ValidationRule[] = [

@@ -115,7 +115,8 @@ export const AUTH: Field = {
       description:
         'Makes the members authenticate each other with a password. Enabling or disabling ' +
         'this in a running ensemble takes three rolling restarts. Changing the user name or ' +
-        'the password needs no restart.',
+        'the password needs no restart. If you use `kerberos`, set `kerberos.members` ' +
+        'instead.',
       fields: {
         username: {
           ...USER_NAME,
@@ -194,7 +195,8 @@ export const TENANTS: Field = {
         kind: 'boolean',
         description:
           "Restricts the ZkUsers of this namespace to `paths`. They can't read, change or " +
-          'watch other znodes, even if an ACL would allow it.',
+          'watch other znodes, even if an ACL would allow it. This needs `auth.required`, ' +
+          "because anonymous clients can't be restricted.",
       },
       quota: {
         ...QUOTA,
@@ -227,7 +229,8 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
     pattern: `^${LABEL}$`,
     description:
       'Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in ' +
-      "another namespace must list this object's namespace in `spec.tenants`.",
+      "another namespace must list this object's namespace in `spec.tenants`. You can't " +
+      'change this field later.',
   },
 }
 

@@ -215,7 +215,8 @@ export const RESTORE: Field = {
     'Restores a new ensemble from a backup, by default to the latest state. Clients can ' +
     'connect once the restore has finished. This field has no effect on an existing ensemble. ' +
     'If PVCs of this cluster already exist, the operator keeps their data, and reports ' +
-    '`ClaimInTheWay` if you asked for a different point in time.',
+    '`ClaimInTheWay` if you asked for a different point in time. Set at most one of `at`, ' +
+    '`before` and `snapshot`. A restore needs persistent storage.',
   fields: {
     source: location(
       'RestoreSource',

@@ -25,7 +25,8 @@ export const PLACEMENT: ObjectSchema = {
       default: 'Preferred',
       description:
         'Whether the voters must run on different nodes. For an observer pool, it applies to ' +
-        'the observers of that pool.',
+        'the observers of that pool. In YAML, write `"Off"` in quotes, because it would ' +
+        'otherwise be read as false.',
     },
     separateZones: {
       kind: 'boolean',
@@ -102,7 +103,8 @@ export const POOL_FIELDS: Readonly<Record<string, Field>> = {
     default: false,
     description:
       "Reserves these observers for clients of the pool's own Service. By default, the " +
-      "cluster's client Service also sends clients to them.",
+      "cluster's client Service also sends clients to them. A dedicated pool can't autoscale " +
+      'down to 0.',
   },
   resources: MEMBER_RESOURCES,
   placement: PLACEMENT,

@@ -102,7 +102,8 @@ const ENVIRONMENT: Field = {
     'core/v1 EnvVar',
     'Additional environment variables for the ZooKeeper container. Flags in `SERVER_JVMFLAGS` ' +
       'and `JVMFLAGS` are added to the flags that the operator sets. For passwords, refer to a ' +
-      'Secret with `valueFrom.secretKeyRef`.',
+      "Secret with `valueFrom.secretKeyRef`. You can't set `POD_NAME`, variables that start " +
+      'with `ZK_POD_`, or a `superDigest` flag, because the operator sets them.',
     {
       name: NAME,
       value: {
@@ -131,7 +132,13 @@ const ENVIRONMENT: Field = {
 }
 
 const VOLUMES: Field = {
-  ...foreignList('core/v1 Volume', 'Additional volumes for the pods.', { name: NAME }),
+  ...foreignList(
+    'core/v1 Volume',
+    'Additional volumes for the pods. The names `data`, `config` and `ensemble` are reserved, ' +
+      'and so are the names of the volumes that the operator adds for logs, TLS, Kerberos or ' +
+      'the dashboard.',
+    { name: NAME },
+  ),
   newValueRules: ofEntries('name', [
     {
       holds: of => `!${of}.exists(v, v.name in ${listOf(OWN_VOLUMES)})`,
@@ -144,7 +151,8 @@ const VOLUMES: Field = {
 const VOLUME_MOUNTS: Field = {
   ...foreignList(
     'core/v1 VolumeMount',
-    'Where to mount the additional volumes in the ZooKeeper container.',
+    'Where to mount the additional volumes in the ZooKeeper container. The operator already ' +
+      'uses `/data` and several directories in `/etc/zkcluster`.',
     {
       name: NAME,
       mountPath: {

@@ -25,7 +25,8 @@ function volume(name: string, description: string): ObjectSchema {
         description:
           'Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of ' +
           'this volume from any voter. The operator only uses it to create the first voter, ' +
-          'so you can remove the field afterwards.',
+          'so you can remove the field afterwards. If you have a separate log volume, set ' +
+          'this field for both volumes.',
       },
     },
     rules: [
@@ -72,7 +73,8 @@ export const STORAGE: ObjectSchema = {
         'Stores the data in the pods instead of on persistent volumes. A replaced pod starts ' +
         'empty, and copies the data from the other members. If a majority of the pods are ' +
         'lost at the same time, all data is lost and you have to recreate the ZkCluster. An ' +
-        'ensemble with a single voter restarts empty by itself.',
+        "ensemble with a single voter restarts empty by itself. You can't change this field " +
+        'later.',
       rules: [{ rule: 'self == oldSelf', message: 'ephemeral: cannot be changed' }],
     },
     data: {

@@ -85,8 +85,9 @@ export const TLS: Field = {
           ...OBJECT_NAME,
           description:
             'Name of a Secret with your own certificate for connections between members. Use ' +
-            'a dedicated CA, because any program with a certificate from the CA in `ca.crt` ' +
-            "can join the ensemble. You can't change this field later.",
+            'a dedicated CA and a different Secret than for clients, because any program with ' +
+            'a certificate from the CA in `ca.crt` can join the ensemble. To add, change or ' +
+            'remove this field, you first have to turn off TLS between members.',
           rules: [
             {
               rule: 'self == oldSelf',

@@ -203,7 +203,12 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       description:
         'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes a ' +
         'rolling restart, except for `4lw.commands.whitelist`, which members reload while ' +
-        'they run.',
+        "they run. You can't set the keys that the operator manages, such as directories, " +
+        'ports, server lines, TLS, authentication providers, the AdminServer and metrics. ' +
+        "Passwords aren't allowed either, so pass them from a Secret through `pod.env`. One " +
+        'change may raise or lower `tickTime`, `initLimit` or `syncLimit` by at most a factor ' +
+        'of four, because members with old and new values have to work together during the ' +
+        'restart.',
       rules: [refusedKeysRule(), SCHEMES_RULE, NUMBER_RULE, TIMING_RULE],
       newValueRules: [PASSWORD_RULE],
     },
@@ -280,7 +285,8 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       default: false,
       description:
         'Stops all members and the backup pod, but keeps the PVCs and Services. When you set ' +
-        'it back to false, the ensemble starts again with its data.',
+        "it back to false, the ensemble starts again with its data. This isn't possible with " +
+        'ephemeral storage.',
     },
   },
   newValueRules: OPTIONAL_VOLUMES,
@@ -484,7 +490,10 @@ export const ZK_CLUSTER: Resource = {
   plural: 'zkclusters',
   singular: 'zkcluster',
   shortNames: ['zk'],
-  description: 'A ZooKeeper ensemble that the operator manages.',
+  description:
+    'A ZooKeeper ensemble that the operator manages. Its name can have up to ' +
+    `${CLUSTER_NAME_MAX} characters, or ${POOL_NAME_MAX} if you set \`spec.observers\`, and ` +
+    'must not end in `-observers`.',
   spec: ZK_CLUSTER_SPEC,
   status: ZK_CLUSTER_STATUS,
   rules: [nameLengthRule(CLUSTER_NAME_MAX), ...NAME_RULES, SHORT_FORM_RULE, ...SIZE_RULES],

@@ -62,7 +62,7 @@ export const ZK_NODE: Resource = {
         required: true,
         description:
           'Path of the znode at the root of the subtree. It must not overlap with the subtree ' +
-          'of another ZkNode.',
+          "of another ZkNode. You can't change this field later.",
       },
       acl: {
         kind: 'list',

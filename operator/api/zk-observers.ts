@@ -12,7 +12,8 @@ export const ZK_OBSERVERS: Resource = {
   shortNames: ['zkobs'],
   description:
     'A pool of observers for a ZkCluster in the same namespace. Observers serve clients, but ' +
-    "don't vote. You can resize the pool with `kubectl scale` or an autoscaler.",
+    "don't vote. You can resize the pool with `kubectl scale` or an autoscaler. Its name can " +
+    `have up to ${POOL_NAME_MAX} characters.`,
   rules: [nameLengthRule(POOL_NAME_MAX), ...NAME_RULES],
   spec: {
     kind: 'object',

@@ -35,7 +35,8 @@ export const ZK_USER: Resource = {
         ...USER_NAME,
         description:
           'The login name, which defaults to the name of this object. If the ZkUser is in a ' +
-          'different namespace than the cluster, it logs in as `<namespace>/<username>`.',
+          'different namespace than the cluster, it logs in as `<namespace>/<username>`. You ' +
+          "can't change this field later.",
       },
       password: PASSWORD,
       paths: {

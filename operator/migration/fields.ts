@@ -58,7 +58,8 @@ export const MIGRATE_FROM: Field = {
   description:
     'Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep ' +
     'their sessions. If you remove this field during the migration, the migration pauses ' +
-    'until you add it again. The field has no effect once the migration has finished.',
+    'until you add it again. The field has no effect once the migration has finished. It ' +
+    "can't be combined with `adoptFrom`, `firstId`, a restore or ephemeral storage.",
   fields: {
     stage: {
       kind: 'string',

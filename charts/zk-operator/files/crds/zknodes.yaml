@@ -85,13 +85,14 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
                   description: Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in
-                    another namespace must list this object's namespace in `spec.tenants`.
+                    another namespace must list this object's namespace in `spec.tenants`. You can't
+                    change this field later.
                 path:
                   type: string
                   pattern: ^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$
                   maxLength: 512
                   description: Path of the znode at the root of the subtree. It must not overlap with the subtree of
-                    another ZkNode.
+                    another ZkNode. You can't change this field later.
                   x-kubernetes-validations:
                     - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                       message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats

@@ -62,7 +62,8 @@ spec:
         openAPIV3Schema:
           type: object
           description: A pool of observers for a ZkCluster in the same namespace. Observers serve clients, but
-            don't vote. You can resize the pool with `kubectl scale` or an autoscaler.
+            don't vote. You can resize the pool with `kubectl scale` or an autoscaler. Its name can
+            have up to 40 characters.
           required:
             - spec
           properties:
@@ -105,7 +106,8 @@ spec:
                 dedicated:
                   type: boolean
                   description: Reserves these observers for clients of the pool's own Service. By default, the
-                    cluster's client Service also sends clients to them.
+                    cluster's client Service also sends clients to them. A dedicated pool can't
+                    autoscale down to 0.
                   default: false
                 resources:
                   type: object
@@ -168,7 +170,8 @@ spec:
                         - Required
                         - "Off"
                       description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                        observers of that pool.
+                        observers of that pool. In YAML, write `"Off"` in quotes, because it would
+                        otherwise be read as false.
                       default: Preferred
                     separateZones:
                       type: boolean

@@ -79,13 +79,15 @@ spec:
                   pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                   maxLength: 63
                   description: Namespace of the ZkCluster. Defaults to the namespace of this object. A ZkCluster in
-                    another namespace must list this object's namespace in `spec.tenants`.
+                    another namespace must list this object's namespace in `spec.tenants`. You can't
+                    change this field later.
                 username:
                   type: string
                   pattern: ^[A-Za-z0-9_][-A-Za-z0-9_.]*$
                   maxLength: 63
                   description: The login name, which defaults to the name of this object. If the ZkUser is in a
                     different namespace than the cluster, it logs in as `<namespace>/<username>`.
+                    You can't change this field later.
                 password:
                   type: object
                   required:
