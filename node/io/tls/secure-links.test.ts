@@ -2,6 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../../lib/base/ports.ts'
 import { Authority, type Certificate, LOCALHOST } from '../../../tools/certificates.ts'
 import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/tls-stores.ts'
@@ -56,10 +57,13 @@ test('a member without TLS is logged where all members should use it', async t =
 
 type Side = Partial<TlsConfig> & { enabled?: boolean; portUnification?: boolean }
 
-async function linksOf({ enabled = true, portUnification = false, ...changes }: Side) {
+async function linksOf(
+  { enabled = true, portUnification = false, ...changes }: Side,
+  log = SILENT,
+) {
   const config = { ...TLS_CONFIG, ...changes }
   const credentials = await TlsCredentials.load(config, 'ssl.quorum.', systemTimers, SILENT)
-  return secureLinks(credentials, { enabled, portUnification }, SILENT)
+  return secureLinks(credentials, { enabled, portUnification }, log)
 }
 
 function presenting(name: string, { key, certificate }: Certificate): Side {
@@ -128,3 +132,45 @@ for (const [name, caller, listener, works] of LINKS) {
     equal(echo === 'hello', works)
   })
 }
+
+/** Returns the warnings of both members about one connection, which `end` or a failure closes. */
+async function warningsAbout(
+  listener: Side,
+  end: (caller: Socket, accepted: Promise<Socket>) => Promise<unknown>,
+): Promise<readonly string[]> {
+  const told: string[] = []
+  const log = { ...SILENT, warn: (event: string): void => void told.push(event) }
+  const [from, to] = [await linksOf({}, log), await linksOf(listener, log)]
+  const server = createServer(to.receiver(each => each.on('error', () => {}).pipe(each)))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const accepted = once(server, 'connection').then(([socket]) => socket)
+  const { port } = server.address() as AddressInfo
+  const caller: Socket = from.open({ host: '127.0.0.1', port }, false, () => caller.write('hello'))
+  const closed = new Promise(resolve => caller.on('error', () => {}).once('close', resolve))
+  await Promise.all([end(caller, accepted), closed])
+  await new Promise(resolve => server.close(resolve))
+  // The listener reports a failed handshake just after its connection has closed.
+  await pause(50)
+  return told
+}
+
+test('a call that is abandoned during its handshake causes no warning', async () => {
+  const abandon = async (caller: Socket, accepted: Promise<Socket>) => {
+    await once(await accepted, 'data')
+    caller.destroy()
+  }
+  deepEqual(await warningsAbout({}, abandon), [])
+})
+
+test('a connection that is reset after its handshake causes no warning', async () => {
+  const reset = async (caller: Socket, accepted: Promise<Socket>) => {
+    await once(caller, 'data')
+    const socket = await accepted
+    socket.resetAndDestroy()
+  }
+  deepEqual(await warningsAbout({}, reset), [])
+})
+
+test("the member that doesn't trust a certificate logs that", async () => {
+  deepEqual(await warningsAbout(FOREIGN, async () => {}), ['a TLS connection to a member failed'])
+})

@@ -120,7 +120,10 @@ const hungDisk: Outage = {
   boundMs: AFTER_LASTING_FAULT_MS,
   play: async kind => {
     const disks = new SmallDisks()
-    return withEnsemble({ kind, voters: 5, leaderId: 5 }, { disks }, async (ensemble, leader) => {
+    // A leader hands over to the follower that answers first, so the healthy ones are a little
+    // farther away. In an election, the victim has the largest id.
+    const options = { disks, route: new Cables(1, id => (id < 4 ? 10 : 0)) }
+    return withEnsemble({ kind, voters: 5, leaderId: 5 }, options, async (ensemble, leader) => {
       const victim = ensemble.member(4)
       await disks.of(victim).freeze()
       try {
