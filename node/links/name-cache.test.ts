@@ -33,7 +33,10 @@ test('a lookup that hangs delays only the first connections', () => {
   equal(answers.length, 1)
   world.run(500)
   ask()
-  deepEqual(answers, Array(4).fill(['10.0.0.1']))
+  deepEqual(
+    answers,
+    Array.from({ length: 4 }, () => ['10.0.0.1']),
+  )
   equal(questions.length, 1, 'only one lookup runs at a time')
 })
 

@@ -31,7 +31,7 @@ export const resolveHost: Lookup = (host, done) => {
 /** Rejects only if the name has never been resolved. A member listens at the first address. */
 export function resolveMember(name: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {
-    resolveHost(name, found => ('message' in found ? reject(found as Error) : resolve(found)))
+    resolveHost(name, found => ('message' in found ? reject(found) : resolve(found)))
   })
 }
 
