@@ -11,10 +11,12 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { mayAccess } from '../auth/acl.ts'
 import { isProven } from '../auth/proof.ts'
 import type { Config } from '../config/config.ts'
+import type { Delays } from '../member/delay-watch.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { Housekeeping } from '../member/housekeeping.ts'
 import { Connection } from '../pipeline/connection.ts'
 import type { SystemMemory } from '../pipeline/memory/system-memory.ts'
+import type { Expiry } from '../pipeline/observe/expiries.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { SessionTracker } from '../sessions/tracker.ts'
 import type { DataDirs } from '../storage/file-names.ts'
@@ -395,6 +397,14 @@ export class MemberView implements AdminView {
 
   volume(): VolumeSpace | undefined {
     return this.#housekeeping.space.scarcest
+  }
+
+  delays(): Delays | undefined {
+    return this.#ensemble?.delayWatch.delays
+  }
+
+  expiries(): readonly Expiry[] {
+    return this.#pipeline.expiries.all
   }
 
   disk(): DiskView {

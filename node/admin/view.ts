@@ -10,7 +10,9 @@ import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { type LostAcls } from '../../lib/wire/lost-acl.ts'
 import type { MemberTop } from '../../lib/wire/top.ts'
+import type { Delays } from '../member/delay-watch.ts'
 import type { ObserverLink } from '../member/ports.ts'
+import type { Expiry } from '../pipeline/observe/expiries.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import type { Disks } from '../zab/disks/verdict.ts'
 import type { Growth } from './trend.ts'
@@ -93,6 +95,10 @@ export interface AdminView {
   /** The state of the ensemble, or undefined on a standalone server. */
   quorum(): QuorumView | undefined
   resetObserverConnectionStats(): void
+  /** What the members have measured. Undefined on a standalone server. */
+  delays(): Delays | undefined
+  /** The sessions that this member has expired, newest first. */
+  expiries(): readonly Expiry[]
   /** Begins to hand over the leadership. Returns why that is not possible, or null. */
   handOver(to: PeerId | undefined): string | null
   /**

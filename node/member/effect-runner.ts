@@ -4,6 +4,7 @@ import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { encodeNotification } from '../../lib/wire/notification.ts'
+import { encodeClientNote } from '../../lib/wire/records/client-notes.ts'
 import { encodePingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
 import { LOW_DISK_SPACE, PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { deliverEntry } from '../pipeline/commit.ts'
@@ -109,6 +110,7 @@ export class EffectRunner {
         this.#parts.leases.closing(effect.link)
         network.close(effect.link)
         this.#parts.shared.onLinkClosed(effect.link)
+        pipeline.whereabouts.onLinkLost(effect.link)
         return
       case 'append':
         metrics.proposed(effect.entries, pipeline.time.wallMs())
@@ -201,6 +203,7 @@ export class EffectRunner {
       ...this.#parts.shared.notesForLeader(link),
       ...this.#parts.leases.notesForLeader(),
     })
+    notes.push(...this.#parts.pipeline.whereabouts.takeReport().map(encodeClientNote))
     if (this.#options.isLowOnSpace()) notes.push(...LOW_DISK_SPACE)
     const authinfo = notes.length === 0 ? null : notes
     this.#options.network.send(link, [{ ...packet(PacketType.ping, zxid, touches), authinfo }])

@@ -3,6 +3,7 @@ import type { Alarm, Log, Timers } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Config } from '../config/config.ts'
 import { Phase } from '../pipeline/connection.ts'
+import { NO_DATA } from '../pipeline/observe/whereabouts.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { abandon } from '../pipeline/role-change.ts'
 import type { Compression, Disk } from '../storage/disk.ts'
@@ -318,7 +319,7 @@ function closeIdle(pipeline: Pipeline): void {
       // During back-pressure no data is read, and `Connection.keepSession` stands in for it.
       if (nowMs - Math.max(connection.heardAtMs, connection.touchedAtMs) <= limitMs) continue
       if (isFresh) pipeline.metrics.sessionless_connections_expired.value++
-      connection.close('no data within the session timeout')
+      connection.close(NO_DATA)
     }
   })
 }

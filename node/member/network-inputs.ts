@@ -3,6 +3,7 @@ import type { Log } from '../../lib/base/ports.ts'
 import { readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
+import { readClientNotes } from '../../lib/wire/records/client-notes.ts'
 import { type PingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { onTouches } from '../pipeline/leader.ts'
@@ -80,7 +81,7 @@ export class NetworkInputs implements NetworkEvents {
           continue
         }
         if (notes !== undefined && !this.#parts.isStopped()) {
-          if (first.type === PacketType.ping) this.#parts.shared.onPing(link, notes)
+          if (first.type === PacketType.ping) this.#onPing(link, first, notes)
           this.#parts.leases.received(link, first, notes)
         }
         const input = packetsFrom(link, packets, at)
@@ -88,6 +89,12 @@ export class NetworkInputs implements NetworkEvents {
         this.#parts.input(input)
       }
     })
+  }
+
+  #onPing(link: LinkId, { authinfo }: QuorumPacket, notes: PingNotes): void {
+    const { leases, pipeline, shared } = this.#parts
+    shared.onPing(link, notes)
+    if (leases.isAdmitted(link)) pipeline.whereabouts.hear(link, readClientNotes(authinfo))
   }
 
   /** Consensus must not see a notice, because it would count it as the answer to a ping. */
@@ -144,6 +151,7 @@ export class NetworkInputs implements NetworkEvents {
     }
     this.#parts.onChange()
     this.#parts.shared.onLinkClosed(link)
+    this.#parts.pipeline.whereabouts.onLinkLost(link)
     this.#parts.leases.onLinkDown(link)
     this.#parts.input({ on: 'linkDown', link })
   }

@@ -51,6 +51,7 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
   connection.wanted = undefined
   connection.phase = Phase.attached
   pipeline.sessions.attached.set(id, connection)
+  pipeline.whereabouts.onChange(id)
   sendConnectResponse(connection, id, session.timeoutMs, pipeline.role === 'readOnly')
   pipeline.stats.packetsSent++
   connection.stats.lastOperation = OpCode.createSession

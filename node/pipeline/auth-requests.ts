@@ -111,6 +111,7 @@ function authenticate(
 
 function addIds(pipeline: Pipeline, connection: Connection, ids: readonly Id[]): void {
   for (const id of ids) connection.addId(id)
+  if (connection.session !== undefined) pipeline.whereabouts.onChange(connection.session.id)
   if (missingAuth(pipeline, connection) === undefined) endTrial(pipeline, connection)
 }
 

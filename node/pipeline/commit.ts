@@ -174,6 +174,7 @@ function settleSession(pipeline: Pipeline, txn: Txn, connection: Connection | un
   pipeline.sessions.global.remove(txn.clientId)
   const attached = pipeline.sessions.attached.get(txn.clientId)
   if (attached !== undefined && attached !== connection) attached.close('its session expired')
+  pipeline.whereabouts.forget(txn.clientId)
 }
 
 function answer(

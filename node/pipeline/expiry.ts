@@ -6,6 +6,7 @@ import type { SessionId } from '../../lib/wire/ids.ts'
 import { expiryMarginMs } from '../sessions/lease-times.ts'
 import { ENDING_TIMEOUT_MS, type Session } from '../sessions/tracker.ts'
 import { isTtlMarker } from '../tree/owner.ts'
+import { NO_REQUEST } from './observe/whereabouts.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { proposeCloseSession } from './prepare.ts'
 import { Reaper } from './reaper.ts'
@@ -38,6 +39,8 @@ export class RoleTasks {
     const generation = this.#generation
     const { clock } = this.#pipeline.ports
     const { tickTimeMs } = this.#pipeline.config
+    const { sessions, whereabouts } = this.#pipeline
+    whereabouts.onRole(role === 'learner', sessions.attached.keys())
     let dueMs = 0
     const expireAfter = (ms: number): void => {
       dueMs = clock.monotonicMs() + ms
@@ -51,6 +54,7 @@ export class RoleTasks {
     // pinged, twice a tick.
     const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
+      if (isLate) whereabouts.onStall()
       if (isLate && role === 'leader') expireAfter(tickTimeMs)
       else if (this.#timers.nextRound === undefined) this.#timers.soon(expire)
       else this.#timers.nextRound(expire)
@@ -148,15 +152,21 @@ function disconnectSilent(
 ): void {
   if (nowMs < heardAtMs + timeoutMs) return
   if (role !== 'learner' && nowMs < expiresAtMs - marginMs) return
-  sessions.attached.get(id)?.reset('no request within the session timeout')
+  sessions.attached.get(id)?.reset(NO_REQUEST)
 }
 
 function expire(pipeline: Pipeline, { id, timeoutMs, isLocal }: Session): void {
-  pipeline.ports.log.info('session expired', { session: id, timeoutMs, isLocal })
+  const { database, expiries, ports, whereabouts } = pipeline
+  const ephemerals = database.tree.ephemerals.countOf(id)
+  const facts = { atMs: ports.clock.wallMs(), session: id, timeoutMs, ephemerals }
+  const { cause, client, identity, member, why } = expiries.add(facts, whereabouts.of(id))
+  const whose = { session: id, client, identity, member }
+  ports.log.info('session expired', { ...whose, timeoutMs, ephemerals, isLocal, cause, why })
   pipeline.metrics.stale_sessions_expired.value++
   if (isLocal) {
     pipeline.sessions.local.remove(id)
     pipeline.sessions.attached.get(id)?.close('its session expired')
+    whereabouts.forget(id)
   } else {
     proposeCloseSession(pipeline, id)
   }

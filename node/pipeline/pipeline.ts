@@ -5,6 +5,7 @@ import { Ring } from '../../lib/base/ring.ts'
 import { ServerStats } from '../../lib/base/server-stats.ts'
 import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { Reader } from '../../lib/wire/reader.ts'
+import { NOTE_TEXT_MAX } from '../../lib/wire/records/client-notes.ts'
 import type { ConnectRequest } from '../../lib/wire/records/proto.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -26,8 +27,10 @@ import { FairQueue, TIMELESS_LOOP } from './fair-queue.ts'
 import { Limits } from './limits/limits.ts'
 import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
+import { RecentExpiries } from './observe/expiries.ts'
 import { Ranking } from './observe/ranking.ts'
 import { SlowRequests } from './observe/slow-requests.ts'
+import { type OwnConnection, Whereabouts } from './observe/whereabouts.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import { Pause } from './pause.ts'
 import type { PipelinePorts, Proposals } from './ports.ts'
@@ -132,6 +135,8 @@ export class Pipeline implements ConnectionOwner {
   readonly traffic: Traffic
   readonly ranking: Ranking
   readonly slowRequests: SlowRequests
+  readonly whereabouts: Whereabouts
+  readonly expiries: RecentExpiries = new RecentExpiries()
   readonly audit: Audit
   readonly digests: DigestLog = new DigestLog()
   readonly sessions: Sessions
@@ -209,6 +214,15 @@ export class Pipeline implements ConnectionOwner {
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
     this.limits = new Limits(config, ports, this.memory, metrics, () => this.turn(() => {}))
     this.ranking = new Ranking(ports)
+    this.whereabouts = new Whereabouts({
+      me: config.quorum?.serverId ?? 0,
+      clock: ports.clock,
+      attached: id => {
+        const connection = this.sessions.attached.get(id)
+        return connection && this.#factsOf(connection)
+      },
+      isAlive: id => this.database.sessions.has(id) || this.sessions.local.get(id) !== undefined,
+    })
     this.slowRequests = new SlowRequests(config.limits.slowRequestMs, ports)
     this.reader = new Reader(undefined, config.limits.maxFieldBytes)
     this.startOver(database)
@@ -449,6 +463,8 @@ export class Pipeline implements ConnectionOwner {
     const { attached, global } = this.sessions
     if (session !== undefined && attached.get(session.id) === connection) {
       attached.delete(session.id)
+      const isServing = this.isServing && this.ports.ensemble?.isLeaseOverdue !== true
+      this.whereabouts.onClosed(session.id, this.#factsOf(connection), reason, isServing)
     }
     this.sentToLeader.forget(connection)
     this.gate.forget(connection)
@@ -465,5 +481,15 @@ export class Pipeline implements ConnectionOwner {
     const facts = { reason, client: connection.client, session: connection.sessionId }
     if (isRefused) this.ports.log.warn('connection closed', facts)
     else this.ports.log.debug('connection closed', facts)
+  }
+
+  #factsOf({ client, establishedAtMs, ids }: Connection): OwnConnection {
+    const { clock } = this.ports
+    const names = ids.filter(({ scheme }) => scheme !== 'ip').map(id => this.schemes.userName(id))
+    return {
+      address: client,
+      identity: names.filter(Boolean).join(',').slice(0, NOTE_TEXT_MAX),
+      connectedAtMs: clock.monotonicMs() - (clock.wallMs() - establishedAtMs),
+    }
   }
 }

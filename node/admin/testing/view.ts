@@ -179,6 +179,8 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
   const metrics: Metrics = makeMetrics()
   let traceMask = 306n
   const view: AdminView = {
+    delays: () => undefined,
+    expiries: () => [],
     version: FAKE_VERSION,
     metrics,
     stats: new ServerStats(),

@@ -8,6 +8,7 @@ import { CRASH_POINTS } from './crash-points.ts'
 import { DEPARTURES } from './departures.ts'
 import { deposedLeader } from './deposed-leader.ts'
 import { DISKS } from './disks.ts'
+import { EXPIRIES } from './expiries.ts'
 import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
 import { JOINING } from './joining.ts'
@@ -42,6 +43,7 @@ export const SCENES: readonly Scene[] = [
   ...DEPARTURES,
   ...PLANNED_STOPS,
   ...SLOW_MEMBERS,
+  ...EXPIRIES,
   ...DISKS,
   ...IN_FLIGHT,
   ...JOINING,

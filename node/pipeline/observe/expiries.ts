@@ -1,0 +1,58 @@
+/** The sessions that this member has expired most recently, and what it knows of the causes. */
+import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
+import type { ExpiryCause } from '../../../lib/wire/records/client-notes.ts'
+import type { Sighting } from './whereabouts.ts'
+
+const EXPIRIES_KEPT = 200
+
+export interface Expiry {
+  /** Wall clock. */
+  readonly atMs: number
+  readonly session: SessionId
+  readonly timeoutMs: number
+  /** The number of ephemeral znodes that were deleted with the session. */
+  readonly ephemerals: number
+  /** These three are undefined if no member has reported the session's connection. */
+  readonly client: string | undefined
+  readonly identity: string | undefined
+  readonly member: PeerId | undefined
+  readonly cause: ExpiryCause | 'unknown'
+  /** The cause, for an administrator. */
+  readonly why: string
+}
+
+export class RecentExpiries {
+  readonly #expiries: Expiry[] = []
+
+  /** The newest comes first. */
+  get all(): readonly Expiry[] {
+    return this.#expiries.toReversed()
+  }
+
+  add(
+    facts: Pick<Expiry, 'atMs' | 'ephemerals' | 'session' | 'timeoutMs'>,
+    sighting: Sighting | undefined,
+  ): Expiry {
+    const expiry: Expiry = {
+      ...facts,
+      client: sighting?.address,
+      identity: sighting?.identity || undefined,
+      member: sighting?.member,
+      cause: sighting?.cause ?? 'unknown',
+      why: causeText(sighting),
+    }
+    if (this.#expiries.push(expiry) > EXPIRIES_KEPT) this.#expiries.shift()
+    return expiry
+  }
+}
+
+function causeText(sighting: Sighting | undefined): string {
+  if (sighting === undefined) {
+    return 'no member has reported the client, so it was last connected to an earlier leader, or to a server that runs Apache or a release before 0.5'
+  }
+  const { cause, member, reason } = sighting
+  if (cause === 'silent') return 'the client fell silent on an open connection'
+  if (cause === 'disconnected') return `the client disconnected and never came back (${reason})`
+  const detail = reason === '' ? '' : ` (${reason})`
+  return `member ${member} was stalled, cut off or down${detail}, and the client didn't reach another member in time`
+}

@@ -1,0 +1,151 @@
+/**
+ * Remembers where the client of each session was last connected, and how that connection ended. The
+ * leader decides that a session has expired, but only the client's member knows these facts, and
+ * it may be gone by then. So learners report each change with the answer to the next ping.
+ */
+import type { Clock } from '../../../lib/base/ports.ts'
+import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
+import {
+  type ClientNote,
+  type ExpiryCause,
+  NOTE_TEXT_MAX,
+} from '../../../lib/wire/records/client-notes.ts'
+
+/** The reasons for which a member closes the connection of a silent client. */
+export const NO_REQUEST = 'no request within the session timeout'
+export const NO_DATA = 'no data within the session timeout'
+/** One answer to a ping carries this many notes at most. The others wait for the next ones. */
+const REPORT_MAX = 500
+/** A connection that ends so soon after a stall of this member has probably ended because of it. */
+const AFTER_STALL_MS = 2000
+
+/** A session's newest connection. `connectedAtMs` is a time of this member's monotonic clock. */
+export interface Sighting extends Omit<ClientNote, 'connectedAgoMs' | 'session'> {
+  readonly connectedAtMs: number
+  /** The link on which another member has reported it. */
+  readonly link?: number
+}
+
+/** A connection of this member, as far as it matters here. */
+export interface OwnConnection {
+  readonly address: string
+  readonly identity: string
+  readonly connectedAtMs: number
+}
+
+interface WhereaboutsOptions {
+  readonly me: PeerId
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly attached: (session: SessionId) => OwnConnection | undefined
+  readonly isAlive: (session: SessionId) => boolean
+}
+
+export class Whereabouts {
+  readonly #options: WhereaboutsOptions
+  /** Has no entry for the open connections of this member, which can be looked up. */
+  readonly #sightings = new Map<SessionId, Sighting>()
+  /** The sessions whose news the leader lacks. Undefined unless this member is a learner. */
+  #unreported: Set<SessionId> | undefined = undefined
+  #stalledAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: WhereaboutsOptions) {
+    this.#options = options
+  }
+
+  /** A new leader knows nothing yet, and a snapshot may have removed sessions. */
+  onRole(isLearner: boolean, attached: Iterable<SessionId>): void {
+    for (const [session, sighting] of this.#sightings) {
+      if (!this.#options.isAlive(session)) this.#sightings.delete(session)
+      else if (sighting.link !== undefined) this.#lose(session, sighting)
+    }
+    const own = [...this.#sightings].filter(([, { member }]) => member === this.#options.me)
+    this.#unreported = isLearner ? new Set([...attached, ...own.map(([id]) => id)]) : undefined
+  }
+
+  onStall(): void {
+    this.#stalledAtMs = this.#options.clock.monotonicMs()
+  }
+
+  /** A client has connected to this member, or has logged in. */
+  onChange(session: SessionId): void {
+    this.#sightings.delete(session)
+    this.#unreported?.add(session)
+  }
+
+  /** `isServing`: this member has a leader, and its lease isn't overdue. */
+  onClosed(
+    session: SessionId,
+    connection: OwnConnection,
+    reason: string,
+    isServing: boolean,
+  ): void {
+    const { clock, isAlive, me } = this.#options
+    if (!isAlive(session)) return
+    const wasStalled = clock.monotonicMs() - this.#stalledAtMs < AFTER_STALL_MS
+    const ofClient = reason === NO_REQUEST || reason === NO_DATA ? 'silent' : 'disconnected'
+    const cause: ExpiryCause = wasStalled || !isServing ? 'member' : ofClient
+    this.#keep(session, {
+      ...connection,
+      member: me,
+      cause,
+      reason: reason.slice(0, NOTE_TEXT_MAX),
+    })
+  }
+
+  hear(link: number, notes: readonly ClientNote[]): void {
+    const { clock, isAlive } = this.#options
+    const nowMs = clock.monotonicMs()
+    for (const { connectedAgoMs, session, ...note } of notes) {
+      if (isAlive(session))
+        this.#keep(session, { ...note, link, connectedAtMs: nowMs - connectedAgoMs })
+    }
+  }
+
+  /** The member on this link can no longer speak for the clients that it had. */
+  onLinkLost(link: number): void {
+    for (const [session, sighting] of this.#sightings) {
+      if (sighting.link === link) this.#lose(session, sighting)
+    }
+  }
+
+  forget(session: SessionId): void {
+    this.#sightings.delete(session)
+    this.#unreported?.delete(session)
+  }
+
+  of(session: SessionId): Sighting | undefined {
+    const { attached, me } = this.#options
+    const open = attached(session)
+    const other = this.#sightings.get(session)
+    if (open === undefined || (other !== undefined && other.connectedAtMs > open.connectedAtMs))
+      return other
+    return { ...open, member: me, cause: 'silent', reason: '' }
+  }
+
+  /** For the answer to a ping. */
+  takeReport(): readonly ClientNote[] {
+    const notes: ClientNote[] = []
+    const nowMs = this.#options.clock.monotonicMs()
+    for (const session of this.#unreported ?? []) {
+      if (notes.length === REPORT_MAX) break
+      this.#unreported?.delete(session)
+      const sighting = this.of(session)
+      if (sighting === undefined) continue
+      notes.push({ ...sighting, session, connectedAgoMs: nowMs - sighting.connectedAtMs })
+    }
+    return notes
+  }
+
+  /** A member may report a connection long after its client has moved on to another member. */
+  #keep(session: SessionId, sighting: Sighting): void {
+    const known = this.#sightings.get(session)
+    const isOther = known !== undefined && known.member !== sighting.member
+    if (isOther && known.connectedAtMs > sighting.connectedAtMs) return
+    this.#sightings.set(session, sighting)
+    this.#unreported?.add(session)
+  }
+
+  #lose(session: SessionId, { link: _, ...sighting }: Sighting): void {
+    this.#keep(session, sighting.reason === '' ? { ...sighting, cause: 'member' } : sighting)
+  }
+}

@@ -1,0 +1,56 @@
+/** The leader's log says whose session has expired, and why. */
+import { invariant } from '../../../lib/base/invariant.ts'
+import type { Client } from '../clients/client.ts'
+import type { Ensemble } from '../ensemble.ts'
+import type { Machine } from '../machine/machine.ts'
+import { calmDown, cutOff, DIRECT, MASTERS, vanish, withLocks } from './lease-stage.ts'
+import type { Scene } from './scene.ts'
+import { leaderOf, listen, members, others } from './stage.ts'
+
+type Loss = (client: Client, member: Machine, ensemble: Ensemble) => void
+
+const LOSSES: readonly (readonly [cause: string, loss: Loss])[] = [
+  ['silent', client => vanish(client)],
+  [
+    'disconnected',
+    client => {
+      client.canConnect = false
+      client.socket?.break()
+    },
+  ],
+  ['member', (_, member, ensemble) => cutOff(ensemble, [member])],
+  ['member', (_, member) => member.process?.pause()],
+]
+
+async function explainsEachLoss(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const expiries = listen(leader, 'session expired')
+  for (const member of [leader, ...others(ensemble, leader)]) {
+    for (const [expected, lose] of member === leader ? LOSSES.slice(0, 2) : LOSSES) {
+      await calmDown(ensemble)
+      const client = ensemble.clients[member.id - 1]!
+      const { session } = client
+      const find = () => expiries.find(facts => facts['session'] === session)
+      lose(client, member, ensemble)
+      await ensemble.until('the session expires', () => find() !== undefined)
+      const { cause, client: address, ephemerals, member: named } = find()!
+      const isRight = cause === expected && named === member.id && address !== undefined
+      invariant(isRight && Number(ephemerals) > 0, 'the log explains the expiry', () => ({
+        expected,
+        at: member.id,
+        why: String(find()?.['why']),
+      }))
+    }
+  }
+}
+
+const size = members(3, 1)
+
+export const EXPIRIES: readonly Scene[] = [
+  withLocks('each expiry is explained', explainsEachLoss, { size, settings: DIRECT, seeds: 1 }),
+  withLocks('each expiry is explained, with observer masters', explainsEachLoss, {
+    size,
+    settings: MASTERS,
+    seeds: 1,
+  }),
+]
