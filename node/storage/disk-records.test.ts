@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid } from '../../lib/wire/ids.ts'
-import { DiskRecords, RECORD_FILES } from './disk-records.ts'
+import { DiskRecords } from './disk-records.ts'
 import { MemoryDisk } from './memory-disk.ts'
+import { RECORD_FILES } from './side-files.ts'
 import { StorageError } from './storage-error.ts'
 import { RecordingLog } from './testing/world.ts'
 

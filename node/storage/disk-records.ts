@@ -17,14 +17,8 @@ import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { epochOf, hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { type Disk, readText, writeAtomically } from './disk.ts'
 import { parseLineage, printLineage } from './lineage-file.ts'
+import { RECORD_FILES } from './side-files.ts'
 import { StorageError } from './storage-error.ts'
-
-export const RECORD_FILES = {
-  ensemble: 'ensembleId',
-  committed: 'lastCommitted',
-  lineage: 'lineage',
-  incomplete: 'incomplete',
-} as const
 
 /** Longer content does not come from a zkcluster member. */
 const FILE_MAX_BYTES = 256

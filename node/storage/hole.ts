@@ -6,8 +6,9 @@
 import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { type Disk, readText, writeAtomically } from './disk.ts'
+import { LOCAL_FILES } from './side-files.ts'
 
-const NAME = 'hole'
+const NAME = LOCAL_FILES.hole
 const FILE_MAX_BYTES = 64
 
 /** Writes the file. It is durable when the promise resolves. */

@@ -8,8 +8,9 @@ import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { readText } from './disk.ts'
 import { printNote, readNote } from './disk-records.ts'
 import type { RecoveryOptions } from './recovery.ts'
+import { LOCAL_FILES } from './side-files.ts'
 
-const NAME = 'lastLogged'
+const NAME = LOCAL_FILES.lastLogged
 const FILE_MAX_BYTES = 64
 const INTERVAL_MS = 1000
 

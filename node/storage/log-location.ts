@@ -6,8 +6,9 @@
 import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
 import { writeAtomically } from './disk.ts'
 import type { RecoveryOptions } from './recovery.ts'
+import { LOCAL_FILES } from './side-files.ts'
 
-const NAME = 'logLocation'
+const NAME = LOCAL_FILES.logLocation
 const FILE_MAX_BYTES = 8192
 /**
  * The value for a log in the same folder as this file. It stays correct if `dataDir` is moved or

@@ -6,6 +6,7 @@ import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
 import type { TreeLimitStore, TreeLimits } from '../../member/voter-limits.ts'
+import { LOCAL_FILES } from '../../storage/side-files.ts'
 import { readText } from './text-file.ts'
 
 export class TreeLimitsFile implements TreeLimitStore {
@@ -15,7 +16,7 @@ export class TreeLimitsFile implements TreeLimitStore {
   #writing: Promise<void> = Promise.resolve()
 
   constructor(dataDir: string, log: Log) {
-    this.#path = join(dataDir, 'treeLimits')
+    this.#path = join(dataDir, LOCAL_FILES.treeLimits)
     this.#log = log
   }
 
