@@ -1,9 +1,9 @@
 /** The WebSocket to `/live`, which reconnects whenever it breaks. */
 
 import type {
-  Answer,
+  LiveAnswer,
   LiveMessage,
-  Question,
+  LiveQuestion,
   SessionRow,
   TopAnswer,
   TopQuestion,
@@ -21,12 +21,12 @@ const SILENCE_MS = 4000
 const SAMPLE_MS = 1000
 
 interface Answers {
-  readonly sessions: Answer<SessionRow>
-  readonly watches: Answer<WatchRow>
+  readonly sessions: LiveAnswer<SessionRow>
+  readonly watches: LiveAnswer<WatchRow>
   readonly top: TopAnswer
 }
 
-type AnyAnswer = Answer<SessionRow | WatchRow> | TopAnswer
+type AnyAnswer = LiveAnswer<SessionRow | WatchRow> | TopAnswer
 
 interface Waiting {
   readonly resolve: (answer: AnyAnswer) => void
@@ -52,7 +52,7 @@ export class LiveLink {
   }
 
   /** Rejects when the connection is lost before the answer comes. */
-  async ask<const Q extends Question | TopQuestion>(question: Q): Promise<Answers[Q['ask']]> {
+  async ask<const Q extends LiveQuestion | TopQuestion>(question: Q): Promise<Answers[Q['ask']]> {
     const socket = this.#socket
     if (socket?.readyState !== WebSocket.OPEN) throw new Error('the member does not answer')
     const id = ++this.#lastId

@@ -3,7 +3,7 @@ import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import type { Answer } from '../../lib/wire/live.ts'
+import type { LiveAnswer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { hashOf } from '../state/route.ts'
 
@@ -64,7 +64,7 @@ interface PagesProps<Row> {
   readonly text: string
   readonly onText: (text: string) => void
   readonly heads: readonly string[]
-  readonly ask: (from: number) => Promise<Answer<Row>>
+  readonly ask: (from: number) => Promise<LiveAnswer<Row>>
   readonly isLive: boolean
   readonly row: (row: Row) => readonly ComponentChildren[]
 }
@@ -160,8 +160,8 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
 function useAnswer<Row>(
   { ask, isLive, text }: PagesProps<Row>,
   from: number,
-): Answer<Row> | undefined {
-  const [answer, setAnswer] = useState<Answer<Row> | undefined>(undefined)
+): LiveAnswer<Row> | undefined {
+  const [answer, setAnswer] = useState<LiveAnswer<Row> | undefined>(undefined)
   useEffect(() => {
     if (!isLive) return undefined
     let isCurrent = true

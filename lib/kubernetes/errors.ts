@@ -46,7 +46,7 @@ export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Prom
   }
 }
 
-export interface Answer {
+export interface KubeAnswer {
   readonly status: number
   readonly body: string
 }
@@ -86,7 +86,7 @@ interface Cause {
   readonly message?: string
 }
 
-export function errorOf({ status, body }: Answer): KubeError {
+export function errorOf({ status, body }: KubeAnswer): KubeError {
   const { message = body.slice(0, 500), details } = statusOf(body)
   const budget = details?.causes?.find(({ reason }) => reason === 'DisruptionBudget')
   if (budget !== undefined) return new BudgetError(budget.message ?? message)

@@ -16,7 +16,7 @@ import {
 import { Writer } from './writer.ts'
 
 /** Adds the fields of a message. */
-export type Write = (writer: Writer) => unknown
+export type FieldWriter = (writer: Writer) => unknown
 
 /** A writer whose buffer has grown beyond this size is replaced after use. */
 const KEPT_BYTES = 1 << 20
@@ -38,7 +38,7 @@ export class RequestFrames {
   #mark = 0
 
   /** Adds a ConnectRequest, with which every connection begins. `write` adds bytes at its end. */
-  connect(fields: Partial<ConnectRequest> = {}, write?: Write): this {
+  connect(fields: Partial<ConnectRequest> = {}, write?: FieldWriter): this {
     this.#mark = this.#writer.beginFrame()
     connectRequest.write(this.#writer, { ...NEW_SESSION, ...fields })
     write?.(this.#writer)
@@ -47,7 +47,7 @@ export class RequestFrames {
   }
 
   /** Adds a request. If `write` throws, adds nothing. */
-  request(xid: number, type: number, write?: Write): this {
+  request(xid: number, type: number, write?: FieldWriter): this {
     this.#mark = this.#writer.beginFrame()
     try {
       requestHeader.write(this.#writer, { xid, type })

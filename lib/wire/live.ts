@@ -143,7 +143,7 @@ export interface WatchRow {
 }
 
 /** A query from the dashboard. `from` and `count` select the rows that the page shows. */
-export type Question =
+export type LiveQuestion =
   | {
       readonly ask: 'sessions'
       readonly from: number
@@ -175,7 +175,7 @@ export interface Missing {
   readonly reason: string
 }
 
-export interface Answer<Row> {
+export interface LiveAnswer<Row> {
   readonly type: 'answer'
   readonly id: number
   readonly total: number
@@ -204,6 +204,6 @@ export type LiveMessage =
   /** Members whose state has changed. */
   | { readonly type: 'members'; readonly members: readonly Member[] }
   | { readonly type: 'event'; readonly event: LiveEvent }
-  | Answer<SessionRow | WatchRow>
+  | LiveAnswer<SessionRow | WatchRow>
   | TopAnswer
   | QueryError

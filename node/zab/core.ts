@@ -25,7 +25,7 @@ import { isForeign } from './disks/ensemble-id.ts'
 import { OtherVoters } from './disks/other-voters.ts'
 import { OwnDisk } from './disks/own-disk.ts'
 import { withRoles } from './disks/recovery.ts'
-import { type Question, Survey } from './disks/survey.ts'
+import { type AdminQuestion, DiskSurvey } from './disks/survey.ts'
 import { type Disks, judgeDisks, judgeRecovery, type Verdict } from './disks/verdict.ts'
 import type { Effect, Envelope, Facts, Step } from './effects.ts'
 import { FailedLeaders } from './failed-leaders.ts'
@@ -52,7 +52,7 @@ export class Core {
   readonly members: Members
   readonly history: History
   readonly disk: OwnDisk
-  readonly survey: Survey
+  readonly survey: DiskSurvey
   readonly otherVoters: OtherVoters
   readonly contacts: Contacts = new Contacts()
   readonly voting: Voting = new Voting()
@@ -83,7 +83,7 @@ export class Core {
     const { historyCount: count, historyMaxBytes: maxBytes, historyMostBytes: mostBytes } = options
     this.history = new History({ count, maxBytes, mostBytes }, state.lastLogged)
     this.disk = new OwnDisk(this.history, options.isEmptyTrusted)
-    this.survey = new Survey(this.members)
+    this.survey = new DiskSurvey(this.members)
     this.otherVoters = new OtherVoters(this.members)
     const { connectRetryMs, epochWaitMs, initLimitTicks, me, tickTimeMs } = options
     this.quorumWait = new QuorumWait(tickTimeMs, initLimitTicks, epochWaitMs)
@@ -230,7 +230,7 @@ export class Core {
   }
 
   /** Tells the administrator why this member waits. The log repeats only a new kind of reason. */
-  ask(kind: Question['kind'], text: string): void {
+  ask(kind: AdminQuestion['kind'], text: string): void {
     const former = this.survey.question
     this.survey.ask({ kind, text })
     if (former?.kind !== kind) this.warn(kind, { why: text })

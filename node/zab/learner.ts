@@ -27,7 +27,7 @@ import {
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { ackPacket, type Core, epochZxid, packet } from './core.ts'
 import { Delivery, isHistoryWhole } from './delivery.ts'
-import { Admission } from './disks/admission.ts'
+import { DiskAdmission } from './disks/admission.ts'
 import { duplicateIdText } from './disks/disk-text.ts'
 import type { Step } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
@@ -55,7 +55,7 @@ export class Learner {
   readonly isObserving: boolean
   readonly leader: PeerId
   readonly #core: Core
-  readonly #admission: Admission
+  readonly #admission: DiskAdmission
   readonly #silence: Silence
   readonly #watch: LeaderWatch
   readonly #stream: Follower | Observer
@@ -85,7 +85,7 @@ export class Learner {
     const leader = Number(decision.leader)
     this.#core = core
     this.leader = leader
-    this.#admission = new Admission(core, decision)
+    this.#admission = new DiskAdmission(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.disk.observedEpoch !== undefined)
     this.#silence = new Silence(core.options.connectLimitTicks || core.options.initLimitTicks)

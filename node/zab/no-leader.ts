@@ -2,7 +2,7 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
 import { duplicateIdText, named, otherVotersText, questionText } from './disks/disk-text.ts'
-import type { Question } from './disks/survey.ts'
+import type { AdminQuestion } from './disks/survey.ts'
 import type { Verdict } from './disks/verdict.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
@@ -60,10 +60,10 @@ export function questionOf(
   { inConflict, unfit }: Verdict,
   statuses: ElectionStatuses,
   { isLed, isEarly, confirming }: ElectionContext,
-): Question | undefined {
+): AdminQuestion | undefined {
   const areQuorum = (has: (id: PeerId) => boolean): boolean =>
     isQuorumOfAll(core.members.rules, has)
-  const ask = (kind: Question['kind'], what: string): Question => {
+  const ask = (kind: AdminQuestion['kind'], what: string): AdminQuestion => {
     return { kind, text: questionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }

@@ -23,7 +23,7 @@ import {
   type Situation,
 } from './disks/recovery.ts'
 import { isQuestion, SplitWatch } from './disks/split-watch.ts'
-import type { Question } from './disks/survey.ts'
+import type { AdminQuestion } from './disks/survey.ts'
 import { type Disks, replaces } from './disks/verdict.ts'
 import type { Effect, Role, Step } from './effects.ts'
 import { Election } from './election.ts'
@@ -70,7 +70,7 @@ export interface PeerDescription {
   /** The log has lost acknowledged transactions, and no leader has sent them again yet. */
   readonly hasHole: boolean
   /** Why this member waits for an administrator, and what the administrator can do. */
-  readonly question: Question | undefined
+  readonly question: AdminQuestion | undefined
   /** This member serves, and so does a second ensemble: what the administrator can do. */
   readonly split: string | undefined
   /** See `OwnDisk`. */

@@ -21,7 +21,7 @@ import { type Plan, plan } from '../plan/plan.ts'
 import { rebalancings } from '../plan/rebalance.ts'
 import { clusterStatus } from '../plan/status.ts'
 import { isChange, type Step } from '../plan/steps.ts'
-import { applicable, outdated, setGenerations } from '../plan/world.ts'
+import { applicable, outdatedManifests, setGenerations } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
 import { deliverCertificates } from './deliver-certificates.ts'
@@ -274,7 +274,8 @@ async function refresh(
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
   const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
   // Missing or outdated objects are up to the rules.
-  if (spec.paused || meta.isDeleting || outdated(observed, objects).length > 0) return undefined
+  if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
+    return undefined
   try {
     await applyAll(controller.ports.kube, { objects, generations: setGenerations(observed) })
   } catch (error) {

@@ -1,6 +1,12 @@
 /** The operator's verbs of the Kubernetes API. */
 import { defined } from '../../lib/base/defined.ts'
-import { type Answer, errorOf, hasReason, KubeError, unless } from '../../lib/kubernetes/errors.ts'
+import {
+  errorOf,
+  hasReason,
+  type KubeAnswer,
+  KubeError,
+  unless,
+} from '../../lib/kubernetes/errors.ts'
 import type { KubeAccount } from '../../lib/kubernetes/io/account.ts'
 import { ApiServer, type Timeouts } from '../../lib/kubernetes/io/api-server.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
@@ -257,7 +263,7 @@ export class KubeClient implements KubeApi {
     return version
   }
 
-  #call(method: string, path: string, body?: unknown, type?: string): Promise<Answer> {
+  #call(method: string, path: string, body?: unknown, type?: string): Promise<KubeAnswer> {
     return this.#server.call({ method, path, body, type })
   }
 }

@@ -15,7 +15,7 @@ import {
   isInitialized,
   isStale,
   isStopping,
-  outdated,
+  outdatedManifests,
   type Rule,
   refused,
   voterPods,
@@ -69,7 +69,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   const isOtherState = claim !== undefined && claim.restoredFrom !== wanted?.from
   if (
     job !== undefined &&
-    (isOtherState || objects === undefined || outdated(observed, [objects.job]).length > 0)
+    (isOtherState || objects === undefined || outdatedManifests(observed, [objects.job]).length > 0)
   ) {
     return {
       step: 'remove',

@@ -18,7 +18,7 @@ import {
   isRestoring,
   isStale,
   knownVoters,
-  outdated,
+  outdatedManifests,
   type Rule,
   refused,
   refusedPod,
@@ -134,7 +134,7 @@ export const voterSet: Rule = ({ observed, desired }) => {
     const message = `StatefulSet ${set.name} was scaled to ${set.replicas}, but needs ${replicas}`
     return { step: 'apply', objects: wanted, message }
   }
-  const objects = outdated(observed, wanted)
+  const objects = outdatedManifests(observed, wanted)
   if (objects.length === 0) return undefined
   const first = voterPods(observed).length > 0 ? 'recreating the StatefulSet around' : 'starting'
   const { memberTls, kerberos, auth } = desired.input.facts

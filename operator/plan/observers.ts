@@ -17,7 +17,7 @@ import {
   committedMember,
   isStale,
   listed,
-  outdated,
+  outdatedManifests,
   type Rule,
   reconfig,
   refused,
@@ -61,8 +61,8 @@ export const pools: Rule = ({ observed, desired }) => {
     // The applied hash does not show that a user has scaled the set itself.
     const isScaled = set !== undefined && set.replicas !== replicas
     const objects = isScaled
-      ? [...outdated(observed, pool.objects), ...applicable(observed, [wanted])]
-      : outdated(observed, [...pool.objects, wanted])
+      ? [...outdatedManifests(observed, pool.objects), ...applicable(observed, [wanted])]
+      : outdatedManifests(observed, [...pool.objects, wanted])
     if (objects.length === 0) continue
     all.push(...objects)
     whys.push(

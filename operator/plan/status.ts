@@ -36,7 +36,7 @@ import {
   isInitialized,
   isStale,
   isStopped,
-  outdated,
+  outdatedManifests,
   voterPods,
 } from './world.ts'
 
@@ -208,7 +208,7 @@ function poolReadiness(
   const { paused, update } = observed.cluster.spec
   const wanted = desired.pools.flatMap(each => (each.pool === pool ? each.set(spec.replicas) : []))
   const isOld =
-    outdated(observed, wanted).length > 0 ||
+    outdatedManifests(observed, wanted).length > 0 ||
     observed.sets.get(names.pool(meta.name))?.revision === undefined ||
     pods.some(pod => isStale(observed, pod))
   return isOld && ready > 0 && !paused && update.strategy !== 'OnDelete'

@@ -19,7 +19,7 @@ import {
   isStopping,
   knownVoters,
   listed,
-  outdated,
+  outdatedManifests,
   type Rule,
   voterPods,
   voterSetOf,
@@ -82,7 +82,7 @@ function scaleToZero({ observed, desired }: World): Step | undefined {
   const objects = applicable(observed, sets).filter(set => {
     const found = observed.sets.get(set.metadata.name)
     if (found?.isDeleting === true) return false
-    return found?.replicas !== 0 || outdated(observed, [set]).length > 0
+    return found?.replicas !== 0 || outdatedManifests(observed, [set]).length > 0
   })
   if (objects.length === 0) return undefined
   return { step: 'apply', objects, message: 'spec.stopped is true: no member runs' }

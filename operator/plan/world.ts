@@ -186,7 +186,10 @@ export function applicable(observed: Observed, objects: readonly Manifest[]): re
  * Objects that are missing, differ from the desired manifest, or were edited since
  * they were applied.
  */
-export function outdated(observed: Observed, objects: readonly Manifest[]): readonly Manifest[] {
+export function outdatedManifests(
+  observed: Observed,
+  objects: readonly Manifest[],
+): readonly Manifest[] {
   const different = objects.filter(object => {
     const found = observed.objects.get(`${object.kind}/${object.metadata.name}`)
     return !isAsWanted(found, object) || found?.isEdited !== false
@@ -213,7 +216,7 @@ export function editedObjects(
 export function hasOldTemplate(observed: Observed, desired: Desired): boolean {
   const set = voterSetOf(observed)
   if (set === undefined) return false
-  return outdated(observed, [desired.voterSet(set.replicas, set.claimSizes)]).length > 0
+  return outdatedManifests(observed, [desired.voterSet(set.replicas, set.claimSizes)]).length > 0
 }
 
 /** Why Kubernetes refuses to create a missing pod of this set; undefined: no pod is refused. */
@@ -239,7 +242,7 @@ export function listed(parts: readonly string[]): string {
 
 /** Applies the objects that are outdated; undefined: none is. */
 export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): Step | undefined {
-  const objects = outdated(observed, wanted)
+  const objects = outdatedManifests(observed, wanted)
   if (objects.length === 0) return undefined
   const what = objects.map(object => `${object.kind} ${object.metadata.name}`).join(', ')
   return { step: 'apply', objects, message: `applying ${what}` }

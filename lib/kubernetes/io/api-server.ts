@@ -5,7 +5,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { defined } from '../../base/defined.ts'
 import { http, https } from '../../base/io/builtin-http.ts'
 import { withResolver } from '../../base/node-20.ts'
-import { type Answer, errorOf, KubeError } from '../errors.ts'
+import { errorOf, type KubeAnswer, KubeError } from '../errors.ts'
 import { identityOf, type KubeAccount } from './account.ts'
 import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
 
@@ -63,8 +63,8 @@ export class ApiServer {
   }
 
   /** Rejects with KubeError unless the status is 2xx. */
-  async call(call: Omit<Call, 'timeoutMs'>): Promise<Answer> {
-    let answer: Answer
+  async call(call: Omit<Call, 'timeoutMs'>): Promise<KubeAnswer> {
+    let answer: KubeAnswer
     try {
       const response = await this.#send({ ...call, timeoutMs: this.#timeouts.callMs })
       answer = { status: response.statusCode ?? 0, body: await textOf(response) }
@@ -175,7 +175,7 @@ async function textOf(response: IncomingMessage): Promise<string> {
   return text
 }
 
-function parsed({ body }: Answer): unknown {
+function parsed({ body }: KubeAnswer): unknown {
   try {
     return JSON.parse(body)
   } catch {

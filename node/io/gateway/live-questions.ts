@@ -8,7 +8,7 @@ import { mapped } from '../../admin/groups.ts'
 import type { AdminView, ConnectionView, Groups } from '../../admin/view.ts'
 import type { Clients, RemoteSession, RemoteWatches } from './remote-clients.ts'
 
-export interface Question {
+export interface ParsedQuestion {
   readonly ask: 'sessions' | 'watches' | 'top'
   readonly id: number
   readonly from: number
@@ -29,7 +29,7 @@ const PATH_MAX_LENGTH = 1000
 const STEP = 256
 
 /** Parses a query. If it is invalid, returns the error message. */
-export function questionOf(text: string): Question | string {
+export function parseQuestion(text: string): ParsedQuestion | string {
   let given: unknown
   try {
     given = JSON.parse(text)
@@ -45,7 +45,7 @@ export function questionOf(text: string): Question | string {
     filter = '',
     path = '/',
     by = 'requests',
-  } = given as Partial<Question>
+  } = given as Partial<ParsedQuestion>
   if (!isCount(id)) return 'id: expected a whole number'
   if (ask !== 'sessions' && ask !== 'watches' && ask !== 'top')
     return 'ask: expected sessions, watches or top'
@@ -63,7 +63,7 @@ function isCount(value: unknown): value is number {
 /** Answers a query. This member's rows come first, followed by those of the `others`. */
 export function answerQuestion(
   view: AdminView,
-  question: Question,
+  question: ParsedQuestion,
   nowMs: number,
   others: readonly Clients[] = [],
 ): Pieces {
@@ -93,7 +93,7 @@ type Found = RemoteSession & Pick<SessionRow, 'member' | 'idleMs' | 'watches'>
 
 function* sessionRows(
   view: AdminView,
-  { id, from, count, filter }: Question,
+  { id, from, count, filter }: ParsedQuestion,
   nowMs: number,
   others: readonly Clients[],
 ): Pieces {
@@ -178,7 +178,7 @@ function* countOf(
 
 function* watchRows(
   view: AdminView,
-  { id, from, count, path }: Question,
+  { id, from, count, path }: ParsedQuestion,
   others: readonly Clients[],
 ): Pieces {
   const self = view.quorum()?.peerId ?? 0

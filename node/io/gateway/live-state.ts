@@ -15,7 +15,7 @@ import { topOf } from '../../../lib/wire/top.ts'
 import { runCommand } from '../../admin/commands.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
 import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
-import { answerQuestion, type Question, questionOf } from './live-questions.ts'
+import { answerQuestion, type ParsedQuestion, parseQuestion } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
 import { type Clients, type CommandUrls, RemoteClients } from './remote-clients.ts'
 
@@ -186,7 +186,7 @@ export class LiveState {
   }
 
   #onQuestion(socket: WebSocket, viewer: Viewer, text: string): void {
-    const question: Question | string = questionOf(text)
+    const question: ParsedQuestion | string = parseQuestion(text)
     if (typeof question === 'string') {
       this.#send(socket, { type: 'answer', id: null, error: question })
       return
@@ -207,7 +207,11 @@ export class LiveState {
     else void this.#remote.ask(urls).then(others => this.#answer(socket, viewer, question, others))
   }
 
-  async #answerTop(socket: WebSocket, viewer: Viewer, { id, by, count }: Question): Promise<void> {
+  async #answerTop(
+    socket: WebSocket,
+    viewer: Viewer,
+    { id, by, count }: ParsedQuestion,
+  ): Promise<void> {
     const { view } = this.#options
     const own = JSON.parse([...runCommand('top', view, new Map())].join('')) as Answer
     const others = await Promise.all(
@@ -233,7 +237,12 @@ export class LiveState {
   }
 
   /** Computes the answer in slices, so that clients are served in between. */
-  #answer(socket: WebSocket, viewer: Viewer, question: Question, others: readonly Clients[]): void {
+  #answer(
+    socket: WebSocket,
+    viewer: Viewer,
+    question: ParsedQuestion,
+    others: readonly Clients[],
+  ): void {
     const { view, clock, slices, log } = this.#options
     const pieces = answerQuestion(view, question, clock.monotonicMs(), others)[Symbol.iterator]()
     let text = ''

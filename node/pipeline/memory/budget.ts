@@ -13,7 +13,7 @@ import type { Database } from '../../tree/database.ts'
 import { type Holder, Holding } from './holdings.ts'
 import { KernelChecks } from './kernel-checks.ts'
 import { Offenders } from './offenders.ts'
-import { type Decision, type Drop, decide } from './policy.ts'
+import { type Drop, decide, type MemoryDecision } from './policy.ts'
 import { SessionCount } from './session-count.ts'
 import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
@@ -61,7 +61,7 @@ export class MemoryBudget {
   /** Output of dropped holders. A socket releases it only when the round of the event loop ends. */
   #pinnedBytes = 0
   #creditBytes = 0
-  #decision: Decision<Holding>
+  #decision: MemoryDecision<Holding>
   /** By how much the process is larger than `safeBytes`. */
   #excessBytes = 0
   readonly #kernelChecks = new KernelChecks()
@@ -247,7 +247,7 @@ export class MemoryBudget {
     for (const { holder, reason } of dropped) holder.refuse(reason)
   }
 
-  #decide(dataBytes: number): Decision<Holding> {
+  #decide(dataBytes: number): MemoryDecision<Holding> {
     return decide({
       shares: this.#shares,
       unreadMaxBytes: this.unreadMaxBytes,

@@ -4,9 +4,9 @@ import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { memoryShares } from '../../config/memory.ts'
 import { testConfig } from '../testing/member.ts'
 import {
-  type Decision,
   decide,
   type Measurements,
+  type MemoryDecision,
   type MemoryUsage,
   SMALL_OUTPUT_BYTES,
   STALLED_MS,
@@ -65,7 +65,7 @@ function anyMeasurements(random: TestRandom): Measurements<MemoryUsage> {
   }
 }
 
-interface Case extends Decision<MemoryUsage> {
+interface Case extends MemoryDecision<MemoryUsage> {
   readonly measured: Measurements<MemoryUsage>
   readonly left: readonly MemoryUsage[]
 }

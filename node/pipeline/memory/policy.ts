@@ -118,7 +118,7 @@ export interface MemoryAdmission {
   readonly wantedBytes: number
 }
 
-export interface Decision<Client> {
+export interface MemoryDecision<Client> {
   readonly drops: readonly Drop<Client>[]
   /** What the remaining clients hold, and what they may hold. */
   readonly usedBytes: number
@@ -144,7 +144,7 @@ export interface Decision<Client> {
 
 export function decide<Client extends MemoryUsage>(
   measured: Measurements<Client>,
-): Decision<Client> {
+): MemoryDecision<Client> {
   const { excessBytes, pinnedBytes, shares, unreadMaxBytes } = measured
   const clients = new Clients(measured.clients)
   const smallBytes = shares.clientBytes * SMALL_PART

@@ -12,7 +12,7 @@ import { membership } from '../testing/configs.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
 import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
-import { Admission } from './admission.ts'
+import { DiskAdmission } from './admission.ts'
 
 const ID = 0xabn
 const OTHER_ID = 0xcdn
@@ -37,7 +37,7 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
     config,
   )
   const vote = { leader: 2n, zxid: zxid(0n), round: 1n, peerEpoch: 1n }
-  const admission = new Admission(core, { ...vote, isEstablished: true, ensembleId: 0n })
+  const admission = new DiskAdmission(core, { ...vote, isEstablished: true, ensembleId: 0n })
   const steps = (): readonly Step[] => {
     const all: Step[] = []
     admission.addSteps(all)
@@ -185,7 +185,7 @@ test('a learner with a wrong tree no longer assumes that other members have its 
 })
 
 test('an Apache leader of other voters gets no acknowledged data, and the former voters count again', () => {
-  const isRefused = (meet: (admission: Admission) => unknown): boolean => {
+  const isRefused = (meet: (admission: DiskAdmission) => unknown): boolean => {
     const { admission, core } = learner()
     core.hear({ ...membership(5, 0), version: makeZxid(2, 4) })
     admission.onLeaderInfo(1, 0)
@@ -210,7 +210,7 @@ test('data of a later epoch than that of the ensemble is refused, set aside or p
     const { core } = learner({ ensembleId: ID, acceptedEpoch: 5, currentEpoch: 5 })
     if (isReported) core.survey.hear(2, diskOf('1a:9'))
     assert.equal(
-      new Admission(core, { ...voteFor(2), ensembleId, isEstablished: true }).mayObserve(2),
+      new DiskAdmission(core, { ...voteFor(2), ensembleId, isEstablished: true }).mayObserve(2),
       false,
     )
     const { resync } = core.disk
@@ -229,7 +229,7 @@ test('a learner hides its later epoch only from a new leader that was elected fo
   ] as const) {
     const { core } = learner({ ensembleId: ID, acceptedEpoch: 5, currentEpoch: 5 })
     core.survey.hear(2, diskOf(terms))
-    assert.equal(new Admission(core, { ...voteFor(2), isEstablished }).asksForSnapshot(), false)
+    assert.equal(new DiskAdmission(core, { ...voteFor(2), isEstablished }).asksForSnapshot(), false)
     assert.equal(core.disk.resync?.isOnTrial, isOnTrial)
   }
 })
@@ -237,7 +237,7 @@ test('a learner hides its later epoch only from a new leader that was elected fo
 test('an oracle overrules acknowledged writes only within one ensemble, and they are set aside', () => {
   for (const ensembleId of [ID, OTHER_ID]) {
     const core = coreOf({ hasOracle: true }, undefined, { ensembleId: ID })
-    const admission = new Admission(core, { ...voteFor(2), isEstablished: true })
+    const admission = new DiskAdmission(core, { ...voteFor(2), isEstablished: true })
     admission.onAncestry(
       packet(
         PacketType.ancestry,

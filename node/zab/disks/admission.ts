@@ -31,7 +31,7 @@ const DIFFERS = 'the leader has another history'
 const UNPROVEN = 'the leader cannot prove that it has this history'
 const RECOVERED = 'a recovery chose another history'
 
-export class Admission {
+export class DiskAdmission {
   readonly #core: Core
   readonly #decision: Decision
   /** This member's disk before the synchronisation. */

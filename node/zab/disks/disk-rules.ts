@@ -136,7 +136,7 @@ export class DiskRules {
   /**
    * Decides whether to stay out of an established ensemble without even promising an epoch, so that
    * the disk remains untouched. A notification may be old, so it must also show changes that this
-   * member lacks. `Admission` decides all other cases, by what the leader says then.
+   * member lacks. `DiskAdmission` decides all other cases, by what the leader says then.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
     const { options, survey } = this.#core

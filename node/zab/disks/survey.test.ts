@@ -11,12 +11,12 @@ import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
 import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
-import { Survey } from './survey.ts'
+import { DiskSurvey } from './survey.ts'
 
 const THREE = membership(3, 0)
 
 test('a refused candidate gets another try once a person has chosen its disk', () => {
-  const survey = new Survey(new Members(THREE, THREE, false))
+  const survey = new DiskSurvey(new Members(THREE, THREE, false))
   const disk = diskOf('1a:9')
   const vote = { leader: 3n, zxid: disk.last, round: 1n, peerEpoch: 1n }
   survey.refuse({ ...vote, isEstablished: false, ensembleId: 0n }, true)

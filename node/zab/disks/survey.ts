@@ -16,7 +16,7 @@ import { type Disks, replaces } from './verdict.ts'
 const REPORTS_MAX = 1024
 
 /** Why this member waits. */
-export interface Question {
+export interface AdminQuestion {
   /** The event in the log. */
   readonly kind: 'stays out' | 'histories conflict' | 'data is lost' | 'id is in use'
   readonly text: string
@@ -28,7 +28,7 @@ interface Refusal {
   readonly isDifferent: boolean
 }
 
-export class Survey {
+export class DiskSurvey {
   readonly #members: Members
   /**
    * The reports by member, which are kept even after their sender has gone. Otherwise a member that
@@ -46,7 +46,7 @@ export class Survey {
    */
   readonly #sameDisks = new Set<PeerId>()
   readonly #foreignMembers = new Set<PeerId>()
-  #question: Question | undefined = undefined
+  #question: AdminQuestion | undefined = undefined
   #isStarting = true
 
   constructor(members: Members) {
@@ -57,7 +57,7 @@ export class Survey {
     return this.#reports
   }
 
-  get question(): Question | undefined {
+  get question(): AdminQuestion | undefined {
     return this.#question
   }
 
@@ -136,7 +136,7 @@ export class Survey {
   }
 
   /** Records the question that an administrator has to decide. Pass undefined to withdraw it. */
-  ask(question: Question | undefined): void {
+  ask(question: AdminQuestion | undefined): void {
     this.#question = question
   }
 

@@ -3,7 +3,7 @@
  * on purpose: server-side apply knows one manager, and label selectors are equalities.
  */
 import type { Random } from '../../../lib/base/ports.ts'
-import { type Answer, errorOf, KubeError } from '../../../lib/kubernetes/errors.ts'
+import { errorOf, type KubeAnswer, KubeError } from '../../../lib/kubernetes/errors.ts'
 import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
 import { canonical, contentHash } from '../../api/manifest.ts'
@@ -52,7 +52,7 @@ export class TestKube implements KubeApi {
   /** Why applying an object is refused, by `Kind/name`; undefined: it is allowed. */
   refuseObject: (what: string) => string | undefined = () => undefined
   /** The answer to every eviction; undefined: the budgets decide. */
-  evictionError: Answer | undefined = undefined
+  evictionError: KubeAnswer | undefined = undefined
   readonly volumes: TestVolumes = new TestVolumes()
   /** Lists of pods and sets may lack this many of the latest changes. */
   staleness: number = 0
@@ -521,7 +521,7 @@ function revisionOf(pod: Mutable): string {
 }
 
 /** To a patch, the uid is a changed field. To a deletion, it is a precondition. */
-function otherUid({ kind, metadata: { name } }: Mutable, uid: string): Answer {
+function otherUid({ kind, metadata: { name } }: Mutable, uid: string): KubeAnswer {
   const message = `Invalid value: "${uid}": field is immutable`
   const causes = [{ reason: 'FieldValueInvalid', message, field: 'metadata.uid' }]
   const text = `${kind} "${name}" is invalid: metadata.uid: ${message}`
@@ -533,7 +533,7 @@ function isHealthy(pod: Mutable): boolean {
   return isReady && pod.metadata.deletionTimestamp === undefined
 }
 
-function noBudget({ metadata: { name } }: Mutable, needed: number, healthy: number): Answer {
+function noBudget({ metadata: { name } }: Mutable, needed: number, healthy: number): KubeAnswer {
   const message = `The disruption budget ${name} needs ${needed} healthy pods and has ${healthy} currently`
   const causes = [{ reason: 'DisruptionBudget', message }]
   return { status: 429, body: JSON.stringify({ message: 'Cannot evict pod', details: { causes } }) }

@@ -2,7 +2,7 @@
  * Request frames that are encoded once and sent many times. Only the xid changes, and the number in
  * the path of a new znode.
  */
-import { RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, writeAcl } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
@@ -24,7 +24,7 @@ export const NOTHING: Uint8Array = new Uint8Array(0)
 
 const FRAMES = new RequestFrames()
 
-export function frame(type: number, body?: Write): Frame {
+export function frame(type: number, body?: FieldWriter): Frame {
   return { bytes: FRAMES.request(0, type, body).take(), digitsEnd: 0 }
 }
 

@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { openSocket } from '../../../client/io/sockets.ts'
-import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import {
@@ -130,7 +130,7 @@ export class RawClient {
   }
 
   /** Sends a request and returns its reply, also if that has an error code. */
-  async call(type: number, body?: Write, xid: number = this.nextXid()): Promise<Reply> {
+  async call(type: number, body?: FieldWriter, xid: number = this.nextXid()): Promise<Reply> {
     return this.expect(xid, requestFrame(type, body, xid))
   }
 
@@ -205,6 +205,6 @@ export class RawClient {
 }
 
 /** A request with its header and length. */
-export function requestFrame(type: number, body: Write | undefined, xid: number): Uint8Array {
+export function requestFrame(type: number, body: FieldWriter | undefined, xid: number): Uint8Array {
   return new RequestFrames().request(xid, type, body).take()
 }

@@ -5,7 +5,7 @@
  */
 
 import type { Alarm } from '../../../lib/base/ports.ts'
-import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { EventType, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
@@ -245,7 +245,7 @@ export class Client implements ClientEnd {
     this.#alarm = this.#world.after(Math.ceil(nextMs - nowMs), () => this.#keepTime())
   }
 
-  #send(xid: number, type: number, write?: Write): void {
+  #send(xid: number, type: number, write?: FieldWriter): void {
     this.#sentAtMs = this.#world.nowMs
     this.#socket?.write(this.#requests.request(xid, type, write).take())
   }

@@ -4,7 +4,7 @@
  * completes its large request.
  */
 import { isSameBytes } from '../../../lib/base/bytes.ts'
-import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
@@ -167,7 +167,7 @@ class Visitor implements ClientEnd {
     this.#world.after(pauseMs, () => this.#ask())
   }
 
-  #send(xid: number, type: number, write: Write): void {
+  #send(xid: number, type: number, write: FieldWriter): void {
     if (!this.isGone) this.#socket.write(this.#requests.request(xid, type, write).take())
   }
 }

@@ -1,5 +1,5 @@
 /** Clients that keep a member busy. They ping in time and wait for ever, so none may be lost. */
-import { AnswerFrames, RequestFrames, type Write } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { CreateMode, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
@@ -13,7 +13,7 @@ const LARGE = '/heavy'
 const VALUE: Uint8Array = new Uint8Array(20_000)
 const ACL = OPEN_ACL.map(({ perms, id }) => ({ perms, ...id }))
 
-type Request = readonly [type: number, write: Write]
+type Request = readonly [type: number, write: FieldWriter]
 
 const SMALL_READ: Request = [OpCode.exists, out => out.string('/').boolean(false)]
 const LARGE_READ: Request = [OpCode.getData, out => out.string(LARGE).boolean(false)]
