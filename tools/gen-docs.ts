@@ -5,7 +5,7 @@ import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'
 import { VARIABLES } from '../node/config/image/official.ts'
 import { type Key, type KeyType, keysOf } from '../node/config/key.ts'
 import { UNUSED_KEYS } from '../node/config/keys/unused.ts'
-import { DOCUMENTED_NAMES, KEYS, TABLES } from '../node/config/keys.ts'
+import { DOCUMENTED_NAMES, TABLES } from '../node/config/keys.ts'
 
 export const CONFIGURATION_PATH: string = fileURLToPath(
   new URL('../docs/reference/configuration.md', import.meta.url),
@@ -71,7 +71,7 @@ export function renderConfiguration(): string {
         `## ${title}\n`,
         '| key | where | type | default | meaning |',
         '|---|---|---|---|---|',
-        ...tables.flatMap(keysOf).map(key => renderKey(key, meanings)),
+        ...renderKeys(tables.flatMap(keysOf), meanings),
         '',
       ].join('\n'),
     )
@@ -89,11 +89,6 @@ export function renderConfiguration(): string {
     ),
   )
   parts.push(renderMisnomers())
-  const count = (use: Key['use']): number => KEYS.filter(key => key.use === use).length
-  parts.push(
-    `${KEYS.length} keys: ${count('honoured')} honoured, ${count('warned')} without effect, ` +
-      `${count('refused')} refused.\n`,
-  )
   return parts.join('\n')
 }
 
@@ -167,11 +162,22 @@ function readMeanings(): ReadonlyMap<string, string> {
 
 const WHERE = { 'zoo.cfg': 'zoo.cfg', property: 'property', both: 'property', jvm: '-D' } as const
 
-function renderKey(key: Key, meanings: ReadonlyMap<string, string>): string {
+/** Keys that differ only in their names, such as those of key stores, share a row. */
+function renderKeys(
+  keys: readonly Key[],
+  meanings: ReadonlyMap<string, string>,
+): readonly string[] {
+  const groups = Map.groupBy(keys, key => describeKey(key, meanings))
+  return [...groups].map(([cells, group]) => {
+    return `| ${group.map(({ name }) => `\`${name}\``).join(', ')} ${cells}`
+  })
+}
+
+/** The cells of a key's row after its name. */
+function describeKey(key: Key, meanings: ReadonlyMap<string, string>): string {
   const meaning = meanings.get(key.declaredAs)
   if (!meaning?.endsWith('.')) throw new Error(`${key.name} needs a comment that is a sentence`)
   return row(
-    `\`${key.name}\``,
     WHERE[key.source],
     typeName(key.type, key.unit),
     key.default === '' ? '-' : `\`${key.default}\``,
