@@ -74,7 +74,19 @@ const CASES: [title: string, string[][], Record<string, Behaviour>, outcome: str
   ],
   ['a fallback is used after silence', [['a+b']], { a: SILENT, b: NEAR }, 'b at 401'],
   ['a distant fallback is used after a refusal', [['a+b']], { a: REFUSES, b: FAR }, 'b at 301'],
-  ['a silent fallback hides no refusal', [['a+b']], { a: REFUSES, b: SILENT }, 'a refuses at 401'],
+  ['a silent fallback hides no refusal', [['a+b']], { a: REFUSES, b: SILENT }, 'a refuses at 1001'],
+  [
+    'silent IPv6 hides it only briefly',
+    [['a+::b']],
+    { a: REFUSES, '::b': SILENT },
+    'a refuses at 401',
+  ],
+  [
+    'a second IPv4 address may be very distant',
+    [['a+b']],
+    { a: REFUSES, b: { roundTripMs: 900 } },
+    'b at 901',
+  ],
   [
     'a port that opens late is found while another address is silent',
     [['a', 'b']],

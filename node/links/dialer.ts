@@ -59,6 +59,19 @@ function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
   return Math.min(options.connectTimeoutMs, reachabilityCheckTimeoutMs)
 }
 
+/**
+ * How long the fallbacks of a name get once its first address has failed. A name server may give
+ * the member its addresses in another order, so it may listen at any address of the first family.
+ */
+function fallbackLimitMs(
+  [first = '', ...others]: readonly string[],
+  options: DialerOptions,
+): number {
+  const mayListenElsewhere = others.some(ip => ip.includes(':') === first.includes(':'))
+  if (!mayListenElsewhere) return DISTANT_MS
+  return Math.max(DISTANT_MS, options.multiAddress.reachabilityCheckTimeoutMs)
+}
+
 /** The state of one listed address during an attempt. */
 interface Route {
   readonly address: HostPort
@@ -143,8 +156,8 @@ class DialAttempt<Socket> {
     this.#keepTrying(route, first, () => {
       if (failed.has(first)) return
       tryFallbacks()
-      // The member is probably down. A firewall that drops IPv6 must not hide that for long.
-      this.#after(DISTANT_MS, () => this.#giveUp(route))
+      // The member is probably down, and a silent fallback must not hide that for long.
+      this.#after(fallbackLimitMs(ips, this.#options), () => this.#giveUp(route))
       onFailed(first)
     })
   }
