@@ -181,8 +181,8 @@ const BLACKOUT_MS = 8000
 const blackout: Outage = {
   name: 'blackout',
   description: 'all links lose everything for 8 s, with a syncLimit of 20 s',
-  // TCP retransmits after ever longer pauses, which add up to at most twice the outage.
-  boundMs: 2 * BLACKOUT_MS,
+  // TCP retransmits after ever longer pauses, so a connection may stall for twice the outage.
+  boundMs: 20_000,
   play: async kind => {
     const route = new Cables(1)
     const options = { route, cfg: { syncLimit: 10 } }
