@@ -176,25 +176,25 @@ const INTRODUCTIONS: Readonly<Record<string, string>> = {
   'zk-operator':
     'Installs the operator, its permissions and the kinds ZkCluster, ZkObservers, ZkBackup, ZkUser and ZkNode.\n\n' +
     '```sh\nhelm install zk-operator charts/zk-operator --namespace zk-system --create-namespace\n```\n\n' +
-    'Upgrades of the release also upgrade the CustomResourceDefinitions. They are kept when the ' +
-    'release is removed. A later release with another name or namespace needs `--take-ownership`, ' +
-    'and so does a release after `kubectl apply -f manifests/crd`.\n\n' +
+    'Upgrading the release also upgrades the CRDs, and uninstalling it keeps them. If the CRDs already ' +
+    'exist, from a release with another name or namespace or from `kubectl apply -f manifests/crd`, ' +
+    'install with `--take-ownership`.\n\n' +
     'You can install several releases, also in one namespace. Give each its own `watchNamespaces`: ' +
-    'two operators that manage the same cluster would undo each other.\n\n' +
+    "two operators that manage the same cluster would undo each other's changes.\n\n" +
     '**Users who may edit a ZkCluster can run any pod in its namespace.** `spec.pod` accepts ' +
-    'containers, volumes and variables as Kubernetes does, and with them host paths, root, and every ' +
-    'Secret and disk of the namespace. There are two ways to prevent this:\n\n' +
+    'containers, volumes and variables, so these users can mount host paths, run as root, and read every ' +
+    'Secret and PVC in the namespace. There are two ways to prevent this:\n\n' +
     '* Allow only users who may create pods to edit ZkClusters.\n' +
     '* Set `guardPods`. The operator then refuses such settings: the ZkCluster is `Degraded` with the ' +
-    'reason `KubernetesForbidden`, and its pods are not created or changed. Secrets for a cluster, ' +
-    'also for TLS, backups and passwords, a ServiceAccount and a claim for backups need the label `zkcluster.dev/cluster` with the name of the cluster. Three ' +
+    'reason `KubernetesForbidden`, and its pods are not created or changed. Every Secret, ' +
+    'ServiceAccount and backup PVC that a cluster uses then needs the label `zkcluster.dev/cluster` with the name of the cluster. Three ' +
     'fields are not checked: `restoreFrom` accepts any VolumeSnapshot of the namespace, ' +
     '`imagePullSecrets` any Secret for a registry, which pods cannot read, and `pod.labels` any label, ' +
-    'so that a foreign Service may select the pod.\n\n' +
+    'so that an unrelated Service could select the pods.\n\n' +
     'Members also run in namespaces with the label `pod-security.kubernetes.io/enforce: restricted`.',
   'zk-cluster':
-    'Creates a ZkCluster. Values have the names of a widely used chart for ZooKeeper. The last table ' +
-    'lists values of that chart without a counterpart here. Unknown values are refused.\n\n' +
+    "Creates a ZkCluster. The values have the same names as in Bitnami's ZooKeeper chart. The last " +
+    'table lists the values of that chart that are not supported here. Unknown values are rejected.\n\n' +
     '```sh\nhelm install zk charts/zk-cluster\nhelm test zk\n```\n\n' +
     'Install the chart zk-operator first, as a separate release.',
 }
