@@ -5,7 +5,7 @@ import { LiveLink } from './browser/live-link.ts'
 import { PageSession } from './browser/zk.ts'
 import { App } from './views/app.tsx'
 
-/** Beside the page, wherever a proxy serves it. */
+/** Returns the URL of a WebSocket relative to the page, so that it also works behind a proxy. */
 const socketAt = (name: string): string => new URL(name, location.href).href.replace(/^http/, 'ws')
 const link = new LiveLink(socketAt('live'))
 const session = new PageSession(socketAt('zk'))

@@ -18,11 +18,17 @@ import { watchAll } from './io/watches.ts'
 import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.ts'
 import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
 
-/** A renewal that fails, for example because the API server restarts, leaves time for a retry. */
+/**
+ * The timing of the lease. A renewal that fails, for example because the API server restarts,
+ * leaves time for a retry.
+ */
 const LEASE = { durationMs: 15_000, renewMs: 4000, callMs: 3000 } as const
 const BACK_OFF_MS = { first: 500, max: 60_000 } as const
 const EXIT_LEASE_LOST = 1
-/** One reconciliation makes a dozen reads, over at most sixteen connections. */
+/**
+ * The most concurrent reconciliations. Each makes a dozen reads, and they share sixteen
+ * connections.
+ */
 const WORKERS_MAX = 8
 
 const environment = readEnvironment(process.env)

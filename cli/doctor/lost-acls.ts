@@ -10,7 +10,7 @@ import {
 import type { SurveyedZnode } from '../survey.ts'
 import type { Finding } from './report.ts'
 
-/** `reported`: the field `lost_acls` in a member's outlook, which needs no login. */
+/** Checks the field `lost_acls` of a member's outlook, which can be read without a login. */
 export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
   const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>
   if (count === 0 || !Array.isArray(paths)) return undefined

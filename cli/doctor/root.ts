@@ -20,8 +20,8 @@ const RECREATED = [
 const ANY_SASL_USER = 'authenticated'
 
 /**
- * The remedy takes away only the right to administer. Applications without a chroot, such as
- * Kafka, also create and delete znodes directly below the root.
+ * The finding for an open root. Its remedy removes only the admin permission, because applications
+ * without a chroot, such as Kafka, create and delete znodes directly below the root.
  */
 const OPEN_ROOT: Finding = {
   level: 'warning',
@@ -63,7 +63,10 @@ function allowsAnyone(acl: Acl, right: number): boolean {
   return acl.some(({ scheme, perms }) => scheme === 'world' && (perms & right) !== 0)
 }
 
-/** Whether the root admits the application. Only the ACL of its top znode says who that is. */
+/**
+ * Whether the root's ACL lets the application create its top znode. Only that znode's ACL reveals
+ * which user the application is.
+ */
 function mayRecreate(root: Acl, top: Acl): boolean {
   const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)
   // An open znode doesn't name its user. A digest entry in the root is usually an administrator's.

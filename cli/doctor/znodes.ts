@@ -17,17 +17,20 @@ import { type Check, type Finding, levelIn, type Report } from './report.ts'
 /** What the checks know about the members. */
 export interface Servers {
   readonly maxBufferBytes: number
-  /** Undefined: no AdminServer has told. */
+  /** Whether the members enforce quotas, or undefined if no AdminServer has reported it. */
   readonly enforcesQuota: boolean | undefined
-  /** Whether all are known to be zkcluster's. */
+  /** Whether all members are known to be zkcluster's. */
   readonly areOurs: boolean
 }
 
 const COUNTER_MAX: number = 2 ** 31 - 1
-/** From this part of a limit on, there is a finding. */
+/** A value is reported once it reaches this share of its limit. */
 const NEAR = 0.75
 const QUOTA_NEAR = 0.9
-/** A counter that ends within this time is named earlier, unless it has hardly begun. */
+/**
+ * A counter that will overflow within this time is reported earlier, unless it has only just
+ * started.
+ */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
 /** Each check names only its worst znodes. */
@@ -62,7 +65,7 @@ export class ZnodeChecks {
     this.#ephemeralBytes.set(owner, (this.#ephemeralBytes.get(owner) ?? 0) + 4 + utf8Length(path))
   }
 
-  /** Call this once, after the last znode. */
+  /** Returns the findings. Call this once, after the last znode. */
   findings(): readonly Finding[] {
     for (const [session, bytes] of this.#ephemeralBytes) this.#checkEphemerals(session, bytes)
     return [...this.#worst].flatMap(([check, { items }]) => {
@@ -162,7 +165,7 @@ export class ZnodeChecks {
   }
 }
 
-/** Reads every znode. */
+/** Reads every znode, and checks it. */
 export async function checkTree(job: Job, servers: Servers, nowMs: number): Promise<Report> {
   const checks = new ZnodeChecks(servers, nowMs)
   const acls = new LostAclCheck()
@@ -230,14 +233,16 @@ export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Pro
   return { findings, unchecked }
 }
 
-/** `/a has`, `/a, /b and 3 others have` */
+/** Starts a sentence about quotas, such as `/a has` or `/a, /b and 3 others have`. */
 function subjectsOf(quotas: readonly (readonly [string, unknown])[]): string {
   const named = quotas.slice(0, NAMED_MAX).map(([path]) => path)
   const more = quotas.length > NAMED_MAX ? ` and ${quotas.length - NAMED_MAX} others` : ''
   return `${named.join(', ')}${more} ${quotas.length === 1 ? 'has' : 'have'}`
 }
 
-/** A check that lacks a permission does not stop the others. */
+/**
+ * Runs a check, and reports it as unchecked if it lacks a permission, so that the others still run.
+ */
 export async function unlessDenied(what: string, check: Promise<Report>): Promise<Report> {
   try {
     return await check

@@ -6,11 +6,15 @@ import type { Live } from '../state/live.ts'
 import { hashOf, routeOf } from '../state/route.ts'
 import type { Store } from './store.ts'
 
-/** A restart takes less time than this. */
+/**
+ * How long the page waits before it moves to another member. A restart takes less time than this.
+ */
 const MOVE_AFTER_MS = 3000
 const PROBE_MS = 1500
 
-/** Unsaved input would be lost if the page moved. */
+/**
+ * Counts the reasons to stay on this member, because unsaved input would be lost if the page moved.
+ */
 let held = 0
 
 /** Keeps the page here until the returned function is called. */
@@ -43,7 +47,9 @@ export function moveWhenLost(live: Store<Live>): void {
   }
 }
 
-/** Undefined if no other member answers, for example behind a port-forward. */
+/**
+ * Returns the first other member that answers, or undefined if none does, as behind a port-forward.
+ */
 async function firstThatAnswers(members: readonly Member[]): Promise<Member | undefined> {
   for (const member of members) {
     try {

@@ -51,7 +51,7 @@ export class LiveLink {
     setInterval(() => this.live.set(sampled(this.live.value, Date.now())), SAMPLE_MS)
   }
 
-  /** Rejects when the connection is lost before the answer comes. */
+  /** Sends a query. Rejects if the connection is lost before the answer arrives. */
   async ask<const Q extends LiveQuestion | TopQuestion>(question: Q): Promise<Answers[Q['ask']]> {
     const socket = this.#socket
     if (socket?.readyState !== WebSocket.OPEN) throw new Error('the member does not answer')
@@ -94,7 +94,7 @@ export class LiveLink {
     this.#silence = setTimeout(() => this.#silent(), SILENCE_MS)
   }
 
-  /** A member may hang while its connections stay open. */
+  /** Handles a silent member, which may hang while its connections stay open. */
   #silent(): void {
     const socket = this.#socket
     if (this.#wasAsked || socket?.readyState !== WebSocket.OPEN) {

@@ -75,7 +75,7 @@ export interface Login extends SaslUser {
   readonly isSasl: boolean
 }
 
-/** The server has accepted a log-in, but its password may be wrong. */
+/** Thrown if the server has accepted a login whose password may nevertheless be wrong. */
 export class DoubtError extends Error {}
 
 /** Opens a session. A new one is opened when it expires. */
@@ -116,7 +116,7 @@ export class PageSession {
     return this.#client
   }
 
-  /** Undefined without a log-in. */
+  /** The user's name, or undefined without a login. */
   get user(): string | undefined {
     return this.#user
   }
@@ -151,7 +151,7 @@ export class PageSession {
     if (doubt !== undefined) throw new DoubtError(doubt)
   }
 
-  /** A session cannot drop an identity, so it ends. */
+  /** Logs out by ending the session, because a session can't drop an identity. */
   logOut(): void {
     void this.#client?.close()
     this.#client = undefined

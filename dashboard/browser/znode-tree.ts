@@ -42,7 +42,10 @@ export class ZnodeTree {
     })
   }
 
-  /** The page shows another view. Each folder would otherwise be read again after each change. */
+  /**
+   * Stops following the tree when the page shows another view. Otherwise each folder would be read
+   * again after every change.
+   */
   end(): void {
     this.#isOver = true
     this.#off()
@@ -59,7 +62,7 @@ export class ZnodeTree {
     }
   }
 
-  /** Polls the folder while the member refuses its watch. */
+  /** Lists a folder, and polls it while the member refuses its watch. */
   async #list(path: string): Promise<Children> {
     try {
       return await this.#zk.getChildren(path, { watch: this.#changed })
@@ -96,7 +99,9 @@ export class ZnodeTree {
     }
   }
 
-  /** Undefined if the znode is gone, or if this user may not read it. */
+  /**
+   * Reads a znode's stat. Returns undefined if the znode is gone, or if this user may not read it.
+   */
   async #statOf(path: string): Promise<Stat | undefined> {
     try {
       return await this.#zk.exists(path)

@@ -8,7 +8,10 @@ import { prettyJson, textOf } from './znode-text.ts'
 
 const EMPTY = new Uint8Array(0)
 
-/** A diff. If both values look the same, a sentence says what changed instead. */
+/**
+ * Returns the diff between two values. If they look the same, it returns a sentence that says what
+ * has changed.
+ */
 export function changeOf(before: Past, after: Past): readonly DiffLine[] | string {
   const [old, now] = [linesOf(before), linesOf(after)]
   if (old !== now) return diffOf(old, now)

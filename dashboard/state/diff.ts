@@ -1,7 +1,7 @@
 /** Compares two texts line by line. */
 
 export interface DiffLine {
-  /** `…`: equal lines that are left out. */
+  /** The kind of line. `…` stands for equal lines that are left out. */
   readonly sign: '+' | '-' | ' ' | '…'
   readonly text: string
 }
@@ -11,7 +11,7 @@ export interface DiffLine {
  * replaced.
  */
 const CELLS_MAX = 4_000_000
-/** Equal lines around a change. */
+/** How many equal lines are shown around a change. */
 const CONTEXT = 2
 
 export function diffOf(before: string, after: string): readonly DiffLine[] {
@@ -32,7 +32,7 @@ function signed(sign: DiffLine['sign'], lines: readonly string[]): readonly Diff
   return lines.map(text => ({ sign, text }))
 }
 
-/** Uses the longest common subsequence. */
+/** Compares the differing middle parts, using their longest common subsequence. */
 function middleOf(a: readonly string[], b: readonly string[]): readonly DiffLine[] {
   const width = b.length + 1
   if ((a.length + 1) * width > CELLS_MAX) return [...signed('-', a), ...signed('+', b)]

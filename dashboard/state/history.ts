@@ -2,7 +2,7 @@
 
 export interface Past {
   readonly atMs: number
-  /** Null: the znode was deleted. */
+  /** The znode's version, or null if it was deleted. */
   readonly version: number | null
   readonly mzxid: bigint
   readonly data: Uint8Array | null

@@ -3,16 +3,16 @@ import { type LiveEvent, type LiveMessage, type Member, withEvent } from '../../
 
 export interface Live {
   /**
-   * `waiting`: no report has arrived yet. `lost`: the connection broke, and the last report is
-   * shown.
+   * The state of the connection. It is `waiting` until the first report, and `lost` after it has
+   * broken, while the last report stays on the page.
    */
   readonly link: 'waiting' | 'live' | 'lost'
   /** The member that serves the page. */
   readonly self: number | undefined
   readonly isWritable: boolean
-  /** By id. */
+  /** The members, sorted by id. */
   readonly members: readonly Member[]
-  /** Newest first. */
+  /** The events, newest first. */
   readonly events: readonly LiveEvent[]
   readonly samples: readonly Sample[]
 }
@@ -35,7 +35,7 @@ export const NOTHING: Live = {
   samples: [],
 }
 
-/** Ignores unknown messages, which a newer member may send. */
+/** Applies a message to the state. Unknown messages, which a newer member may send, are ignored. */
 export function received(live: Live, message: LiveMessage): Live {
   switch (message.type) {
     case 'state': {

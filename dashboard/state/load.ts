@@ -94,7 +94,7 @@ function rounded(value: number): string {
   return value.toLocaleString('en', { maximumFractionDigits: digits })
 }
 
-/** `14:05:59`, which has the same width in every locale. */
+/** Formats a time as `14:05:59`, which has the same width in every locale. */
 export function clockTime(ms: number): string {
   return new Date(ms).toLocaleTimeString('en-GB')
 }

@@ -3,14 +3,18 @@ import type { Identity } from '../../client/client.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 
-/** The question to ask first. Undefined if the user certainly keeps `admin` and `read`. */
+/**
+ * Returns the question to ask before saving, or undefined if the user certainly keeps `admin` and
+ * `read`.
+ */
 export function lockOutQuestion(
   before: readonly AclEntry[],
   after: readonly AclEntry[],
   identities: readonly Identity[],
 ): string | undefined {
   const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
-  // Servers do not tell a digest user's hash. It is proven if nothing else permits this change.
+  // Servers don't reveal a digest user's hash. An entry is known to be the user's only if nothing
+  // else would permit this change.
   const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
   const isProven = ({ scheme, id }: AclEntry): boolean =>
     scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)

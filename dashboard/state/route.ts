@@ -28,7 +28,7 @@ export function hashOf(view: View, path: string = '/', movedFrom?: number): stri
   return `#/${view}${names}${movedFrom === undefined ? '' : `?from=${movedFrom}`}`
 }
 
-/** Accepts malformed escapes, because users may type the address. */
+/** Decodes a name, and tolerates malformed escapes because users may type the address. */
 function decoded(name: string): string {
   try {
     return decodeURIComponent(name)

@@ -18,8 +18,8 @@ export function sortedNames(names: readonly string[]): readonly string[] {
 }
 
 /**
- * With a `filter`, only rows whose name contains it, and their parents; letter case does not
- * matter. Rows below a closed folder are missing.
+ * Returns the rows of the open folders. With a `filter`, it keeps only the rows whose name contains
+ * it, in any case, and their parents.
  */
 export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
   const rows: Row[] = []
@@ -78,7 +78,7 @@ export function lineOf(rows: readonly Row[], path: string): number {
   return rows.findIndex(row => row.name === wanted && row.path === path)
 }
 
-/** `/a/b` → `/`, `/a`: the folders that must be open to show a znode. */
+/** The folders that must be open to show a znode, such as `/` and `/a` for `/a/b`. */
 export function foldersAbove(path: string): readonly string[] {
   const names = path.split('/').slice(1, -1)
   return ['/', ...names.map((_, i) => `/${names.slice(0, i + 1).join('/')}`)]

@@ -3,7 +3,7 @@
 import { isSameBytes } from '../../lib/base/bytes.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
-/** Undefined: the bytes are not valid UTF-8. */
+/** Decodes the data, or returns undefined if it isn't valid UTF-8. */
 export function textOf(data: Uint8Array): string | undefined {
   const text = decodeUtf8(data, 0, data.length)
   return isSameBytes(plainUtf8Bytes(text), data) ? text : undefined
@@ -13,7 +13,7 @@ const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
 /**
  * Formats JSON with one value per line. Numbers, strings and the order of keys stay unchanged:
- * `JSON.parse` would round 12345678901234567890. Undefined: the text is not valid JSON.
+ * `JSON.parse` would round 12345678901234567890. Returns undefined if the text isn't valid JSON.
  */
 export function prettyJson(text: string): string | undefined {
   try {
@@ -65,7 +65,7 @@ export function draftOf(data: Uint8Array | null): Draft {
   return { as: 'hex', text: hexOf(data ?? new Uint8Array(0)), lineEnd: '\n' }
 }
 
-/** Undefined: the text is not valid hex. */
+/** Converts a draft back to bytes. Returns undefined if it should be hex but isn't valid. */
 export function bytesOfDraft({ as, text, lineEnd }: Draft): Uint8Array | undefined {
   if (as === 'text') return plainUtf8Bytes(text.replaceAll('\n', lineEnd))
   const digits = text.replaceAll(/\s/g, '')
@@ -82,7 +82,7 @@ function hexOf(data: Uint8Array): string {
   return lines.join('\n')
 }
 
-/** By their bit in `perms`. */
+/** The names of the permissions, in the order of their bits in `perms`. */
 export const PERMS: readonly string[] = ['read', 'write', 'create', 'delete', 'admin']
 
 export function permsText(perms: number): string {

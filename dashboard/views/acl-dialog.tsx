@@ -111,7 +111,7 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
 interface EntryProps {
   readonly name: string
   readonly entry: AclEntry
-  /** Undefined: the entry is removed. */
+  /** Called with the changed entry, or with undefined if it is removed. */
   readonly onChange: (entry: AclEntry | undefined) => void
 }
 

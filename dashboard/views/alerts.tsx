@@ -13,7 +13,7 @@ import type { Live } from '../state/live.ts'
 
 interface AlertsProps {
   readonly live: Live
-  /** The view itself has the advice as its heading. */
+  /** True if the view already shows the advice as its heading. */
   readonly hasAdvice: boolean
 }
 

@@ -10,7 +10,10 @@ export interface DialogProps {
   readonly action: string
   readonly isDangerous?: boolean
   readonly isReady?: boolean
-  /** The dialog closes on success. On failure it stays open and shows the reason. */
+  /**
+   * Runs the action. The dialog closes if it succeeds, and otherwise stays open and shows the
+   * reason.
+   */
   readonly onAction: () => Promise<void>
   readonly onClose: () => void
   readonly children: ComponentChildren

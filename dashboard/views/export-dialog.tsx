@@ -12,7 +12,7 @@ import { shownFigure } from '../state/load.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
 const NOTES_MAX = 200
-/** The browser reads the file after the click. */
+/** How long the file's URL stays valid, because the browser reads it after the click. */
 const KEEP_MS = 60_000
 
 interface ExportProps {
@@ -23,7 +23,7 @@ interface ExportProps {
 
 interface Exported {
   readonly file: Blob
-  /** What the file lacks. */
+  /** Notes on what the file lacks. */
   readonly notes: readonly string[]
 }
 

@@ -10,7 +10,7 @@ export interface LoginProps {
   readonly onClose: () => void
 }
 
-/** Servers accept any digest user, but only known SASL users. */
+/** The login dialog. Servers accept any digest user, but only known SASL users. */
 export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element {
   const [user, setUser] = useState('')
   const [password, setPassword] = useState('')

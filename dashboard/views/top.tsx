@@ -125,7 +125,10 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
   )
 }
 
-/** Members count only while they are asked, so a page in a hidden tab does not ask. */
+/**
+ * Polls the ranking while the tab is visible, because members keep counting for as long as they are
+ * asked.
+ */
 function useTop(link: LiveLink, isLive: boolean, by: Figure): Top | undefined {
   const [top, setTop] = useState<Top | undefined>(undefined)
   useEffect(() => {

@@ -7,7 +7,10 @@ import { prettyJson, textOf } from '../state/znode-text.ts'
 const SHAPES = ['Text', 'JSON', 'Hex'] as const
 type Shape = (typeof SHAPES)[number]
 
-/** More data is shown on request only: a megabyte takes a browser a second. */
+/**
+ * More data than this is shown only on request, because a browser takes a second to draw a
+ * megabyte.
+ */
 const SHOWN_BYTES = 64 * 1024
 
 export function ZnodeData({ data }: { readonly data: Uint8Array | null }): JSX.Element {

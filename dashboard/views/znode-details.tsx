@@ -109,7 +109,7 @@ function useZnode(
   aclChanges: number,
 ): {
   readonly found: Found | undefined
-  /** As it was before it was deleted, or as it is. */
+  /** The current znode, or its last state if it was deleted. */
   readonly last: Found | undefined
   readonly past: readonly Past[]
   readonly fault: string | undefined

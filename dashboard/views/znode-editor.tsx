@@ -29,7 +29,8 @@ export function ZnodeEditor({ zk, path, latest, onClose }: EditorProps): JSX.Ele
   useEffect(holdPage, [])
   const original = useMemo(() => draftOf(base.data).text, [base])
   useDraft(draft.text !== original)
-  // Not the version: a znode that was deleted and created again has the same one.
+  // Compare the zxid rather than the version, which is the same for a znode that was deleted and
+  // created again.
   const isOld = latest.stat.mzxid !== base.stat.mzxid
   return (
     <form

@@ -94,7 +94,7 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
   )
 }
 
-/** Undefined: the key does not move the selection. */
+/** Returns the path that a key moves the selection to, or undefined if the key doesn't move it. */
 function pathAfterKey(key: string, rows: readonly Row[], at: number): string | undefined {
   const { path, isOpen } = rows[at]!
   if (key === 'ArrowDown') return rows[Math.min(rows.length - 1, at + 1)]?.path

@@ -130,7 +130,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   )
 }
 
-/** Why the tree is not current. */
+/** Explains why the tree may be outdated. */
 function gapOf(state: SessionState, hasRows: boolean): string | undefined {
   if (state === 'connected') return undefined
   if (state === 'read-only') return 'This member is read-only. Its znodes may be outdated.'

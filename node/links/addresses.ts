@@ -10,7 +10,10 @@ import {
 /** The addresses of a member in one configuration. Any of them can be used. */
 export type Addresses = readonly HostPort[]
 
-/** More than a real member has. Each address that an unknown peer names costs a connection. */
+/**
+ * The most addresses that a peer may name. No real member has more, and each one costs a connection
+ * attempt.
+ */
 const NAMED_MAX = 8
 
 /** `host:port|host:port...`, as in an initial message. */

@@ -54,11 +54,11 @@ class PeerLink {
   socket: Connection | undefined = undefined
   /** How many connections have been established so far. */
   connections = 0
-  /** The attempt to open a connection; undefined: there is none. */
+  /** The attempt to open a connection, if one is running. */
   attempt: Attempt | undefined = undefined
   /** When the first failure occurred since the peer was last reached. */
   unreachedSinceMs: number | undefined = undefined
-  /** A check whether its address still answers is in progress. */
+  /** True while a check is running whether the peer's address still answers. */
   isChecking = false
   /** The message that `socket` has not taken yet. */
   waiting: Uint8Array | undefined = undefined
@@ -85,7 +85,10 @@ const UNREACHED_MS = 3000
 /** One missing answer is normal: a peer with the same vote does not reply. */
 const UNANSWERED_MAX = 3
 const KEEP_ALIVE_MS = 10_000
-/** Below every listed id, and far from those that Apache gives to observers without one. */
+/**
+ * An id that no member uses. It is below every listed id, and far from those that Apache gives to
+ * observers without one.
+ */
 const UNUSED_ID = -1_000_000
 
 export class ElectionLinks {
@@ -98,7 +101,7 @@ export class ElectionLinks {
   #membership: Membership
   /** The newest known configuration, which may not be in force yet. */
   #lastSeen: () => Membership
-  /** Observers without an id get negative ids. */
+  /** The last temporary id. Observers without an id get negative ones. */
   #lastNameless = 0
   /**
    * Our addresses as last listed. Other members call back there, even if the configuration in
@@ -197,7 +200,7 @@ export class ElectionLinks {
     }
   }
 
-  /** If the network in use has failed, a connection over another one replaces it. */
+  /** Replaces a connection with one over another network if its own network has failed. */
   #checkAddress(id: PeerId, peer: PeerLink, socket: Connection): void {
     const addresses = this.#listed(id) ?? []
     if (!hasSpareAddress(addresses, this.#options) || peer.isChecking) return
@@ -293,14 +296,17 @@ export class ElectionLinks {
     })
   }
 
-  /** Lets `stop` find the socket. */
+  /** Registers a socket, so that `stop` can close it. */
   #track(socket: Connection): Connection {
     this.#sockets.add(socket)
     socket.onClose(() => this.#sockets.delete(socket))
     return socket
   }
 
-  /** A suspended peer does not close its side. It must not keep one socket open for each vote. */
+  /**
+   * Ends a connection, with a time limit. A suspended peer never closes its side, and must not tie
+   * up one socket for each vote.
+   */
   #end(socket: Connection): void {
     socket.end()
     this.#destroyLater(socket)
@@ -313,7 +319,10 @@ export class ElectionLinks {
     return limit
   }
 
-  /** Members that support only one address cannot parse several. */
+  /**
+   * Builds the initial message. Members that support only one address can't parse a list of
+   * several.
+   */
   #initialMessage(asId: PeerId = this.#options.me): Uint8Array {
     const { multiAddress } = this.#options
     const { addressList, oneAddress } = InitialVersion
@@ -422,7 +431,7 @@ export class ElectionLinks {
   }
 }
 
-/** Reads length-prefixed messages. An invalid length, also 0, ends the connection. */
+/** Reads length-prefixed messages. An invalid length, including 0, ends the connection. */
 function messageCutter(socket: Connection, onContent: (content: Uint8Array) => void): FrameCutter {
   const badLength = (): boolean => {
     socket.destroy()

@@ -29,10 +29,10 @@ export type Transport<Socket> = (target: Target, events: ConnectEvents<Socket>) 
 /** An open connection on the election port. An error closes it. */
 export interface Connection {
   readonly remoteAddress: string
-  /** The system takes no more data until it calls the listener of `onDrain`. */
+  /** True if the system accepts no more data until it calls the listener of `onDrain`. */
   readonly isFull: boolean
   write(bytes: Uint8Array): void
-  /** Data waits until there is a reader. */
+  /** Sets the reader. Received data waits until there is one. */
   read(onData: (chunk: Uint8Array) => void): void
   /** Removes the reader. The next reader gets `rest` first. */
   stopReading(rest: Uint8Array): void
@@ -43,7 +43,7 @@ export interface Connection {
   /** Makes the system close the connection if the other machine has disappeared. */
   keepAlive(idleMs: number): void
   onDrain(listener: () => void): void
-  /** Listeners are never called synchronously from `end` or `destroy`. */
+  /** Adds a listener for the close. It is never called synchronously from `end` or `destroy`. */
   onClose(listener: () => void): void
   /** Closes the connection after what was written, once the other side has closed it too. */
   end(): void

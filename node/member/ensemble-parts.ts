@@ -11,7 +11,7 @@ import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
 
 export interface EnsembleParts {
-  /** Only for queries. Every change goes through `input`. */
+  /** The consensus state, for queries only. Every change goes through `input`. */
   readonly peer: Omit<Peer, 'step'>
   readonly pipeline: Pipeline
   readonly disk: DiskTasks
@@ -20,7 +20,10 @@ export interface EnsembleParts {
   readonly measurements: Measurements
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
-  /** Consensus takes it at once, or after the step whose effects are being executed. */
+  /**
+   * Passes an input to consensus, which handles it at once or after the step whose effects are
+   * being executed.
+   */
   readonly input: (input: Input) => void
   /** See `Ensemble.onChange`. */
   readonly onChange: () => void
@@ -34,7 +37,10 @@ export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | s
   return memberName(learner?.id ?? (role === 'leading' ? undefined : (observerMaster ?? leader)))
 }
 
-/** Observers without an id, and connections that never introduced themselves, have no name. */
+/**
+ * Returns a member's name for the log. Observers without an id, and connections that never
+ * introduced themselves, have none.
+ */
 export function memberName(member: PeerId | undefined): PeerId | string {
   return member === undefined || member < 0 ? 'unknown' : member
 }

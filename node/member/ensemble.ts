@@ -43,14 +43,14 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** A random number for the identity of a recovered ensemble. */
   readonly freshId: () => bigint
   readonly metrics: Metrics
-  /** A disk operation failed: the member must stop. */
+  /** Called when a disk operation has failed, after which the member must stop. */
   readonly onFatal: (error: StorageError) => void
   readonly treeLimits?: TreeLimitStore
   /** `leader.autoHandOver`. */
   readonly mayHandOver: boolean
   /** This member is slow, so this share of its clients should go to the other members. */
   readonly moveClients: (percentage: number) => void
-  /** This member may write the snapshot for which it has asked `shared`. */
+  /** Called when it is this member's turn to write the snapshot that it has asked for. */
   readonly onSnapshotTurn: () => void
 }
 
@@ -77,7 +77,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    */
   onChange: () => void = () => undefined
 
-  /** The state is not kept: it holds up to 64 MB of the log. */
+  /** The initial state isn't retained, because it holds up to 64 MB of the log. */
   constructor({ state, ...options }: EnsembleOptions) {
     this.#options = options
     const { committed, lastSeen, zab } = options
@@ -108,8 +108,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Pipeline and disk tasks need this object at their own construction, so they are set later.
-   * Nothing happens before `start`.
+   * Attaches the pipeline and the disk tasks, which can only be created after this object. Nothing
+   * happens before `start`.
    */
   connect(pipeline: Pipeline, disk: DiskTasks): void {
     this.#pipeline = pipeline
@@ -150,7 +150,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#effects.isExact
   }
 
-  /** Rejects when the election port cannot be bound. */
+  /** Starts taking part in the ensemble. Rejects if the election port can't be bound. */
   async start(): Promise<void> {
     await this.#options.network.start(
       this.#networkInputs,
@@ -202,16 +202,16 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * The disk is full. This member takes no part until the write that found no space is durable,
-   * since settling its role waits for the log. That may take hours, so its clients must look for
-   * another member.
+   * Leaves the ensemble because the disk is full. This member takes no part until the write that
+   * found no space is durable, since settling its role waits for the log. That may take hours, so
+   * its clients must look for another member.
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
     this.#pipeline.turn(() => abandon(this.#pipeline, 'the disk of this member is full'))
   }
 
-  /** Hands over the leadership; false when this member does not lead. */
+  /** Hands over the leadership. Returns false if this member isn't the leader. */
   handOver(to: PeerId | undefined): boolean {
     if (!this.#peer.canPropose) return false
     this.#input({ on: 'handOver', to, avoided: this.delayWatch.poorSuccessors })
@@ -223,7 +223,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#peer.hasApacheFollower
   }
 
-  /** From now on this member is no candidate in elections. */
+  /** Stops this member from being a candidate in elections. */
   prepareToStop(): void {
     this.#input({ on: 'stopping' })
   }
@@ -233,7 +233,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return !this.#peer.canPropose && this.#peer.describe().role === 'leading'
   }
 
-  /** Call this when all client connections have ended. */
+  /** Leaves the ensemble. Call this after all client connections have ended. */
   async stop(): Promise<void> {
     const { delivered, isServing } = this.#peer.describe()
     if (isServing) this.#disk.remember(delivered)
@@ -276,7 +276,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'answer', link, packet: sent })
   }
 
-  /** This member has a role, and refuses clients because it has no lease. */
+  /** Whether this member has a role, but refuses clients because it has no lease. */
   get isWithoutLease(): boolean {
     return this.#clients.isWithoutLease
   }
@@ -307,7 +307,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
 
   // ----------------------------------------------------------------------- from the disk
 
-  /** All acks of a batch, and the packets that consensus adds, leave in one write. */
+  /**
+   * Reports durable entries. All acks of a batch leave in one write, together with the packets that
+   * consensus adds.
+   */
   durable(upTo: Zxid, acks: readonly Ack[], isQuick: boolean): void {
     this.#pipeline.turn(() => {
       for (const { link, zxid } of acks) this.#send(link, ackPacket(zxid))
@@ -366,7 +369,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   // ------------------------------------------------------------------------------- steps
 
   /**
-   * Inputs that arrive while effects are carried out must wait: effects of one step stay together.
+   * Queues an input. One that arrives while effects are being carried out must wait, so that the
+   * effects of a step stay together.
    */
   #input(input: Input): void {
     this.#inputs.push(input)

@@ -26,7 +26,7 @@ export class NetworkInputs implements NetworkEvents {
     this.#log = log
   }
 
-  /** A snapshot that was arriving ends with the role. */
+  /** Drops a partly received snapshot when the role ends. */
   onRoleChange(): void {
     this.#comparison = undefined
   }
@@ -97,7 +97,9 @@ export class NetworkInputs implements NetworkEvents {
     if (leases.isAdmitted(link)) pipeline.whereabouts.hear(link, readClientNotes(authinfo))
   }
 
-  /** Consensus must not see a notice, because it would count it as the answer to a ping. */
+  /**
+   * Handles a notice. Consensus must not see it, because it would count it as the answer to a ping.
+   */
   #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
     const { leases, pipeline } = this.#parts
     if (this.#parts.isStopped() || !leases.isAdmitted(link)) return
@@ -119,7 +121,10 @@ export class NetworkInputs implements NetworkEvents {
     this.#parts.input({ on: 'progress', link })
   }
 
-  /** A member has memory for one large tree. */
+  /**
+   * Releases the current tree for an incoming one, because a member has memory for only one large
+   * tree.
+   */
   #releaseTreeFor(incoming: Database): void {
     const disk = this.#parts.disk
     if (!disk.isLarge(incoming) || !disk.isLarge(this.#parts.pipeline.database)) return

@@ -8,7 +8,7 @@ import type { Database } from '../tree/database.ts'
 import type { Call } from '../zab/effects.ts'
 import type { Entry, LinkId } from '../zab/inputs.ts'
 
-/** Events for the member. Never synchronously from within a call. */
+/** Events for the member. They are never delivered synchronously from within a call. */
 export interface NetworkEvents {
   /** The content of a frame of an election connection. */
   onNotification(from: PeerId, content: Uint8Array): void
@@ -21,21 +21,21 @@ export interface NetworkEvents {
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void
   /** A complete snapshot has been received. */
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void
-  /** A long transfer makes progress. `incoming` is the part of a snapshot that has arrived. */
+  /** Reports progress in a long transfer. `incoming` is the part of a snapshot that has arrived. */
   onProgress(link: LinkId, incoming?: Database): void
   onLinkDown(link: LinkId, reason: string): void
 }
 
-/** The reason of `onLinkDown` if more than `backlogBytes` have waited behind a snapshot. */
+/** The reason that `onLinkDown` gives if more than `backlogBytes` were queued behind a snapshot. */
 export const BACKLOG_FULL = 'clients write too much while the learner catches up'
 
 /** Traffic of one link since it was opened, or since its counters were reset. */
 export interface LinkTraffic {
   readonly address: string
   readonly port: number
-  /** Wall clock. */
+  /** When the link was opened, on the wall clock. */
   readonly establishedAtMs: number
-  /** Not yet taken by the operating system. */
+  /** The packets that the operating system hasn't accepted yet. */
   readonly queuedPackets: number
   readonly queuedBytes: number
   readonly packetsReceived: number
@@ -58,11 +58,14 @@ export type LinkPort = 'quorum' | 'observerMaster'
 
 /** The memory that links may fill. */
 export interface NetworkMemory {
-  /** For a snapshot that arrives. */
+  /** Creates the database for an incoming snapshot. */
   readonly newDatabase: () => Database
   /** A link is closed when more than this waits for its other end. */
   readonly backlogBytes: () => number
-  /** While the quorum commits faster than its disk writes, this member reads no link. */
+  /**
+   * Whether the quorum commits faster than this member's disk writes. The member then reads from no
+   * link.
+   */
   readonly isLogBehind: () => boolean
 }
 
@@ -81,27 +84,30 @@ export interface Network extends DelayNetwork {
   listen(port: LinkPort | undefined): void
   /** Queues the packets after earlier ones; they leave with `flush`. */
   send(link: LinkId, packets: readonly QuorumPacket[]): void
-  /** SNAP, the tree, the signature; later packets stay behind them. */
+  /** Sends SNAP, the tree and the signature. Later packets are queued behind them. */
   sendSnapshot(link: LinkId, zxid: Zxid, tree: TreeWriter, isCompressed: boolean): void
-  /** PROPOSAL and COMMIT of each entry, compressed on a slow link; later packets stay behind. */
+  /**
+   * Sends a PROPOSAL and a COMMIT for each entry, compressed if the link is slow. Later packets are
+   * queued behind them.
+   */
   sendHistory(link: LinkId, entries: readonly Entry[]): void
-  /** Closes a link after what was sent; no event of it follows. */
+  /** Closes a link once its queued packets are sent. No further events are reported for it. */
   close(link: LinkId): void
   traffic(link: LinkId): LinkTraffic | undefined
   resetTraffic(link: LinkId): void
   /**
-   * One write per link for everything sent since the last flush: at once if `isUrgent`, else when
-   * all input that arrived at the same time has been handled.
+   * Writes the queued packets, with one write per link. That happens at once if `isUrgent`, and
+   * otherwise when all input that arrived at the same time has been handled.
    */
   flush(isUrgent: boolean): void
-  /** Members or their addresses have changed. */
+  /** Applies a change of the members or their addresses. */
   reconfigure(membership: Membership): void
   stop(): Promise<void>
 }
 
 /** Storage of configurations (disk.md "Configuration files"). */
 export interface ConfigFiles {
-  /** Durable when it resolves. */
+  /** Stores a proposed configuration, which is durable when the promise resolves. */
   writeNext(membership: Membership): Promise<void>
   activate(membership: Membership): Promise<void>
 }

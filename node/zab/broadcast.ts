@@ -23,7 +23,7 @@ export class Broadcast {
   #isDiskQuick = false
   /** The zxid that `#hasAcked` checks: a field, so that no closure is created for each ack. */
   #asked: Zxid
-  /** Links of all followers. Each is also in one of the next two lists. */
+  /** The links of all followers. Each is also in one of the next two lists. */
   #followers: readonly LinkId[] = []
   /** Followers that need every COMMIT, and followers that need only the last one of a run. */
   #eachCommit: readonly LinkId[] = []
@@ -66,7 +66,7 @@ export class Broadcast {
     })
   }
 
-  /** Learners that were sent NEWLEADER get all traffic from then on. */
+  /** Updates the lists of links. A learner gets all traffic once it has been sent NEWLEADER. */
   refresh(): void {
     const all = [...this.#handles.values()].filter(handle => handle.isAtLeast('syncing'))
     const followers = all.filter(handle => !handle.isObserver)
@@ -98,7 +98,10 @@ export class Broadcast {
     }
   }
 
-  /** The zxid of the last entry. Undefined: they cannot be proposed, and the role ends. */
+  /**
+   * Returns the zxid of the last entry. If the entries can't be proposed, it ends the role and
+   * returns undefined.
+   */
   #lastOf(entries: readonly Entry[]): Zxid | undefined {
     let last = this.#lastProposed
     for (const { zxid } of entries) {
@@ -120,7 +123,7 @@ export class Broadcast {
     this.#deferred.onTick()
   }
 
-  /** Some commits may be late. */
+  /** Handles the timer that checks for late commits. */
   onAlarm(): void {
     this.#deferred.onAlarm()
   }
@@ -174,7 +177,10 @@ export class Broadcast {
     this.#commitRun(upTo)
   }
 
-  /** An ack covers all earlier proposals, so the newest one with a quorum is one of the acks. */
+  /**
+   * Returns the newest zxid that a quorum holds. An ack covers all earlier proposals, so that zxid
+   * is one of the acks.
+   */
   #heldByQuorum(): Zxid {
     let held = this.#newerWithQuorum(this.#core.history.delivered, this.#ownDurable)
     for (const { acked } of this.#handles.values()) held = this.#newerWithQuorum(held, acked)
@@ -224,8 +230,8 @@ export class Broadcast {
   }
 
   /**
-   * quorum.md "Committing a reconfiguration": this member if it may stay, else the voter with the
-   * longest log.
+   * Chooses the next leader, which is this member if it may stay, and otherwise the voter with the
+   * longest log (quorum.md "Committing a reconfiguration").
    */
   designate(config: Membership, zxid: Zxid): PeerId {
     const { me, members } = this.#core

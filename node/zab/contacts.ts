@@ -1,15 +1,20 @@
-/** Which members this member reaches at present, and which of them are Apache's. */
+/** Tracks which members this member can currently reach, and which of them are Apache's. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
-/** A member with a leader answers every vote. After this many without an answer it is away. */
+/**
+ * A member counts as away after this many votes without an answer, because a member with a leader
+ * answers every vote.
+ */
 const UNANSWERED_MAX = 3
-/** Larger than any ensemble. */
+/** The most members that are tracked, which is more than any ensemble has. */
 const CONTACTS_MAX = 1024
 
 interface Contact {
-  /** It sends no report of its disk, so it reads none. Version 0.1.0 counts as well. */
+  /**
+   * True if the member sends no disk report, and so reads none either. That includes version 0.1.0.
+   */
   readonly isApache: boolean
   readonly hasLeader: boolean
   readonly heardAtTurn: number
@@ -65,7 +70,7 @@ export class Contacts {
     }
   }
 
-  /** For a member that looks for a leader: no member that has one answers. */
+  /** Whether this member is looking for a leader, and no member that has one answers. */
   get isCutOff(): boolean {
     return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
   }

@@ -43,7 +43,7 @@ export interface Departure {
   readonly reason: string
   /** The next leader if it is appointed (reconfig, hand-over) instead of elected. */
   readonly next: PeerId | undefined
-  /** The tree in memory cannot be trusted. */
+  /** True if the tree in memory can't be trusted, and must be loaded again. */
   readonly reload: boolean
 }
 
@@ -61,7 +61,10 @@ export class Core {
   readonly masters: MasterChoice
   readonly #readTree: () => TreeFacts
   #departure: Departure | undefined = undefined
-  /** Numbers connection attempts and persist tokens, unique for this process. */
+  /**
+   * A counter that gives connection attempts and persist tokens numbers that are unique in this
+   * process.
+   */
   #counter = 0
   #configText: string
   #configOf: Membership
@@ -70,7 +73,7 @@ export class Core {
   #sent: QuorumPacket[] = []
   #appended: Entry[] = []
 
-  /** Without `readTree` every transaction counts as the creation of a znode. */
+  /** Without `readTree`, every transaction is assumed to create a znode. */
   constructor(
     options: ZabOptions,
     state: DurableState,
@@ -100,7 +103,10 @@ export class Core {
     return this.options.me
   }
 
-  /** By the configuration in force. An unlisted member is no observer, unless it is pinned. */
+  /**
+   * Whether this member is an observer in the configuration in force. An unlisted member isn't one,
+   * unless it is pinned.
+   */
   get isObserver(): boolean {
     return this.members.isObserver(this.me) ?? this.options.isPinnedObserver
   }
@@ -123,12 +129,12 @@ export class Core {
     this.#out.push({ do: 'note', event, facts })
   }
 
-  /** For events that an administrator must look at. */
+  /** Logs an event that an administrator must look at. */
   warn(event: string, facts: Facts): void {
     this.#out.push({ do: 'note', event, facts, isWarning: true })
   }
 
-  /** Consecutive packets for the same list of links become one effect. */
+  /** Sends a packet. Consecutive packets for the same list of links become one effect. */
   send(to: readonly LinkId[], packet: QuorumPacket): void {
     if (to.length === 0) return
     const last = this.#out.at(-1)
@@ -171,7 +177,7 @@ export class Core {
     return token
   }
 
-  /** Ends the role after this input. The first reason given stands. */
+  /** Ends the role after this input. If it is called twice, the first reason is kept. */
   leave(reason: string, next?: PeerId, reload: boolean = false): void {
     this.#departure ??= { reason, next, reload }
   }
@@ -214,22 +220,25 @@ export class Core {
   }
 
   /**
-   * Only members of the configuration count. With an oracle each of two voters may have continued
-   * alone, and then the later epoch wins.
+   * Judges the known disks. Only members of the configuration count. With an oracle each of two
+   * voters may have continued alone, and then the later epoch wins.
    */
   judge(): Verdict {
     const { disk, me, members, options } = this
     const counts = ([id, { ensembleId }]: readonly [PeerId, DiskReport]): boolean => {
       if (id === me) return true
       if (options.hasOracle && !isForeign(ensembleId, disk.ensembleId)) return false
-      // The administrator has said that the voters begin anew.
+      // The administrator has declared that the voters start from scratch.
       if (options.isEmptyTrusted && this.history.last === 0n) return members.isVoter(id)
       return members.isListed(id)
     }
     return judgeDisks(new Map([...this.disks()].filter(counts)), me, members.rules)
   }
 
-  /** Tells the administrator why this member waits. The log repeats only a new kind of reason. */
+  /**
+   * Tells the administrator why this member waits. A reason is logged again only if its kind has
+   * changed.
+   */
   ask(kind: AdminQuestion['kind'], text: string): void {
     const former = this.survey.question
     this.survey.ask({ kind, text })
@@ -239,7 +248,7 @@ export class Core {
       this.emit({ do: 'endReadOnly', reason: kind })
   }
 
-  /** Does not follow this leader again until something changes there. */
+  /** Refuses to follow this leader again until its state changes. */
   stayOut(decision: Decision, what: string, isDifferent: boolean): void {
     this.survey.refuse(decision, isDifferent)
     const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
@@ -247,13 +256,16 @@ export class Core {
     this.ask('stays out', questionText(`${what} (leader: member ${decision.leader})`, this.disks()))
   }
 
-  /** An established leader has this identity, so it becomes final. */
+  /** Makes the ensemble id final, because an established leader has it. */
   confirmEnsemble(): void {
     if (!this.disk.confirmIdentity()) return
     this.persist([{ step: 'ensembleId', id: this.disk.ensembleId }], [])
   }
 
-  /** Transactions that are delivered while an established leader has a quorum are committed. */
+  /**
+   * Records the delivered transactions as committed, which they are while an established leader has
+   * a quorum.
+   */
   rememberCommitted(): void {
     const { delivered } = this.history
     if (!this.disk.commit(delivered)) return
@@ -296,7 +308,10 @@ export class Core {
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 
-  /** quorum.md "Initial vote". The vote names the last zxid of the durable log, not of the tree. */
+  /**
+   * Returns this member's first vote (quorum.md "Initial vote"). It names the last zxid of the
+   * durable log, not of the tree.
+   */
   ownVote(): Vote {
     const { disk, members, voting } = this
     const { round } = voting
@@ -327,9 +342,10 @@ export class Core {
   }
 
   /**
-   * A pinned observer leaves out a version that no reconfig has made. An Apache voter with reconfig
-   * disabled stays at version 0. It restarts its election for every vote with a higher version,
-   * unless all addresses resolve as they did before, which they don't after a pod was replaced.
+   * Returns the configuration to announce in votes. A pinned observer leaves out a version that no
+   * reconfig has made. An Apache voter with reconfig disabled stays at version 0. It restarts its
+   * election for every vote with a higher version, unless all addresses resolve as they did before,
+   * which they don't after a pod was replaced.
    */
   #announced(config: Membership): Membership {
     const isStatic = counterOf(config.version as Zxid) === 0
@@ -349,7 +365,8 @@ export class Core {
   }
 
   /**
-   * Another member reports that `config` is in force. Returns whether the set of members changed.
+   * Handles another member's report that `config` is in force. Returns whether the set of members
+   * changed.
    */
   hear(config: Membership): boolean {
     const changed = this.members.hear(config)
@@ -358,7 +375,10 @@ export class Core {
     return changed === 'members'
   }
 
-  /** The configuration that was heard is of another history. The committed voters count again. */
+  /**
+   * Drops a reported configuration that turned out to belong to another history. The committed
+   * voters then count again.
+   */
   refuteHeard(): void {
     const { committed, proven } = this.members
     this.otherVoters.refute(committed.version)

@@ -11,10 +11,13 @@ import { AlarmName, type Entry, type LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** Each commit earns one credit, up to the maximum. A late commit costs this many. */
+/** The credits that a late commit costs. Every commit earns one credit, up to a maximum. */
 const LATE_COST = 200
 const CREDIT_MAX = 1000
-/** With this many writes in flight no follower is spared: each wake-up has enough work then. */
+/**
+ * With this many writes in flight, no follower is spared, because each wake-up then has enough
+ * work.
+ */
 const BUSY_IN_FLIGHT = 8
 /** A choice of followers lasts for `deferAfterCommits` times this many commits. */
 const TERM_FACTOR = 32
@@ -28,14 +31,14 @@ interface Follower {
 export class DeferredProposals {
   readonly #core: Core
   #followers: readonly Follower[] = []
-  /** Links that get a proposal at once, and links that get it with its commit. */
+  /** The links that get a proposal at once. The other links get it together with its commit. */
   #asked: readonly LinkId[] = []
   #spared: readonly LinkId[] = []
-  /** Spared followers were sent everything up to here. */
+  /** The last zxid that was sent to the spared followers. */
   #sentTo: Zxid
-  /** The proposal that must be committed when the alarm fires; undefined: no alarm is set. */
+  /** The proposal that must be committed when the alarm fires, or undefined if no alarm is set. */
   #watched: Zxid | undefined = undefined
-  /** Below 0 no follower is spared. */
+  /** While the credit is negative, no follower is spared. */
   #credit = 0
   /** Commits left until followers are chosen, or until the current choice ends. */
   #left: number
@@ -46,7 +49,7 @@ export class DeferredProposals {
     this.#left = core.options.deferAfterCommits
   }
 
-  /** Sets the followers that get proposals from now on; they have all earlier ones. */
+  /** Sets the followers that get proposals from now on. They must already have all earlier ones. */
   follow(followers: readonly LearnerHandle[]): void {
     const links = followers.map(({ link }) => link)
     this.#spared = this.#spared.filter(link => links.includes(link))
@@ -54,7 +57,10 @@ export class DeferredProposals {
     this.askAll()
   }
 
-  /** Spared followers are sent what they lack. From now on all followers get proposals at once. */
+  /**
+   * Sends the spared followers what they lack, and from now on sends proposals to all followers at
+   * once.
+   */
   askAll(): void {
     const { history } = this.#core
     if (this.#spared.length > 0) {
@@ -75,7 +81,7 @@ export class DeferredProposals {
     else this.#watch(entry.zxid)
   }
 
-  /** Call this before the COMMIT of an entry is sent. */
+  /** Sends the spared followers their proposal. Call this before the entry's COMMIT is sent. */
   beforeCommit(entry: Entry): void {
     if (this.#spared.length === 0 || entry.zxid <= this.#sentTo) return
     this.#send(this.#spared, entry)
@@ -83,8 +89,8 @@ export class DeferredProposals {
   }
 
   /**
-   * Call this after commits. `isQuick`: this member's disk synced almost instantly. The other disks
-   * are then assumed to be as quick, and a race between them would gain nothing.
+   * Call this after commits. `isQuick` says that this member's disk synced almost instantly. The
+   * other disks are then assumed to be as quick, and a race between them would gain nothing.
    */
   afterCommits(isQuick: boolean): void {
     if (this.#credit < CREDIT_MAX) this.#credit++

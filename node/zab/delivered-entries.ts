@@ -4,17 +4,17 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Entry } from './inputs.ts'
 
 const CHUNK_BYTES: number = 256 << 10
-/** Enough for the largest usual entry. */
+/** The most spare chunks that are kept, which is enough for the largest usual entry. */
 const SPARE_CHUNKS_MAX = 5
 const FIRST_SLOTS = 64
 /** Memory that an entry takes in addition to its bytes. */
 const SLOT_BYTES = 20
 
 /**
- * Entries as bytes in a few chunks, oldest first. There is an entry for every transaction. As
- * objects they would live just long enough for the garbage collector to promote them, which makes
- * them as expensive as an object can be. An entry continues from one chunk into the next, so all
- * chunks have one size, and a full history reuses them instead of allocating.
+ * Stores entries as bytes in a few chunks, oldest first. There is an entry for every transaction.
+ * As objects they would live just long enough for the garbage collector to promote them, which
+ * makes them as expensive as an object can be. An entry continues from one chunk into the next, so
+ * all chunks have one size, and a full history reuses them instead of allocating.
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)
@@ -25,7 +25,7 @@ export class DeliveredEntries {
   /** The columns are rings; their length is a power of two. */
   #start = 0
   #count = 0
-  /** Oldest first; the first chunk has the number `#firstChunk`. */
+  /** The chunks, oldest first. The first one has the number `#firstChunk`. */
   readonly #chunks: Uint8Array[] = []
   #firstChunk = 0
   /** Emptied chunks, kept for reuse. */

@@ -11,7 +11,10 @@ import { AlarmName, type Entry } from './inputs.ts'
 import { SLICE_BYTES } from './leader-sync.ts'
 import { configOfTxn, isOpenReconfig } from './members.ts'
 
-/** 1000 small transactions by default, which take less than 10 ms. */
+/**
+ * How many slices are delivered per turn. By default that is 1000 small transactions, which take
+ * less than 10 ms.
+ */
 const SLICES_AT_A_TIME = 2
 
 export class Delivery {
@@ -48,8 +51,8 @@ export class Delivery {
   }
 
   /**
-   * The configuration of NEWLEADER, unless its reconfig is still open or a newer one was just
-   * delivered.
+   * Returns the configuration that NEWLEADER named, unless its reconfig is still open or a newer
+   * one was just delivered.
    */
   configInForce(named: Membership | undefined): Membership | undefined {
     const isOpen = named !== undefined && isOpenReconfig(named, this.#core.history.delivered)

@@ -28,9 +28,12 @@ export type Step =
    * `notTruncated` unless both name the end of a transaction on disk.
    */
   | { readonly step: 'truncate'; readonly log: Zxid; readonly tree: Zxid }
-  /** The received snapshot replaces disk and memory; every older log and snapshot is void. */
+  /**
+   * Replace disk and memory with the received snapshot. Every older log and snapshot becomes
+   * invalid.
+   */
   | { readonly step: 'install'; readonly zxid: Zxid }
-  /** Disk and memory become those of an empty member. */
+  /** Reset disk and memory to those of an empty member. */
   | { readonly step: 'reset' }
   | { readonly step: 'append'; readonly entries: readonly Entry[] }
   | { readonly step: 'acceptedEpoch'; readonly epoch: number }
@@ -44,16 +47,19 @@ export type Step =
    * next steps truncate or replace data that the ensemble does not have.
    */
   | { readonly step: 'setAside'; readonly reason: string }
-  /** The configuration last seen: `.dynamic.next`. */
+  /** Store the configuration last seen in `.dynamic.next`. */
   | { readonly step: 'nextConfig'; readonly membership: Membership }
 
 /** A connection to the port where a member accepts learners. */
 export interface Call {
   readonly to: PeerId
-  /** Returned with the outcome, `connected` or `connectFailed`. */
+  /** The number of the attempt, which comes back with `connected` or `connectFailed`. */
   readonly attempt: number
   readonly port: 'quorum' | 'observerMaster'
-  /** Only tests whether the machine is reachable; a paused process must not matter. */
+  /**
+   * If true, the connection only tests whether the machine is reachable, even if its process is
+   * paused.
+   */
   readonly isProof: boolean
 }
 
@@ -75,27 +81,27 @@ export type Effect =
       readonly packets: readonly QuorumPacket[]
     }
   /**
-   * PROPOSAL and COMMIT of each entry for a zkcluster learner that accepts compression. The link
-   * compresses them if that saves time. Later sends stay behind them.
+   * Send a PROPOSAL and a COMMIT for each entry to a zkcluster learner that accepts compression.
+   * The link compresses them if that saves time. Later sends are queued behind them.
    */
   | { readonly do: 'sendHistory'; readonly to: LinkId; readonly entries: readonly Entry[] }
   /**
-   * Send SNAP with this zxid, a fuzzy snapshot of the tree, and the signature. Later sends stay
-   * behind it.
+   * Send SNAP with this zxid, a fuzzy snapshot of the tree, and the signature. Later sends are
+   * queued behind it.
    */
   | {
       readonly do: 'sendSnapshot'
       readonly to: LinkId
       readonly zxid: Zxid
-      /** The learner is a zkcluster member that accepts compression. */
+      /** True if the learner is a zkcluster member that accepts compression. */
       readonly isCompressed: boolean
     }
   /**
    * Read the committed transactions after `after`, up to `upTo`, from the log on disk. Read at most
    * `maxEntries`, and stop after the entry that exceeds `maxBytes`. If `after` is not in the log,
    * start after the newest transaction below it. Answer with `logRead` and the same token once the
-   * link has accepted everything that was sent before. If the link is closed, do not answer.
-   * `isLimited`: refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP").
+   * link has accepted everything that was sent before. If the link is closed, do not answer. With
+   * `isLimited`, refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP").
    */
   | {
       readonly do: 'readLog'
@@ -115,11 +121,14 @@ export type Effect =
       readonly do: 'close'
       readonly link: LinkId
       readonly reason: string
-      /** The member at the other end, if it has introduced itself; negative: it has no id. */
+      /**
+       * The member at the other end, if it has introduced itself. The number is negative if it has
+       * no id.
+       */
       readonly member?: PeerId | undefined
     }
   /**
-   * Append to the log. When durable, send one ACK per entry to `ackTo`, if that link still stands,
+   * Append to the log. When durable, send one ACK per entry to `ackTo`, if that link is still open,
    * and report `durable`. In a run the ACK of the last durable entry is enough.
    */
   | {
@@ -128,7 +137,10 @@ export type Effect =
       readonly ackTo: LinkId | undefined
       readonly isRun: boolean
     }
-  /** After all earlier appends: the steps in order, then the packets, then `persisted`. */
+  /**
+   * After all earlier appends, carry out the steps in order, then send the packets, and then report
+   * `persisted`.
+   */
   | {
       readonly do: 'persist'
       readonly token: number
@@ -140,7 +152,7 @@ export type Effect =
    * Nothing waits for this record; a crash may lose the newest ones.
    */
   | { readonly do: 'remember'; readonly committed: Zxid; readonly lineage: Lineage }
-  /** Committed: apply to the tree, in order. May come before the same entries are durable. */
+  /** Apply committed transactions to the tree, in order. They may not be durable here yet. */
   | { readonly do: 'deliver'; readonly entries: readonly Entry[] }
   /**
    * Apply uncommitted transactions to the tree, in order. No client may get an answer from them.
@@ -168,9 +180,9 @@ export type Effect =
       readonly reason: string
     }
   /**
-   * The role is established in `epoch`: the tree is synchronised, clients may be served.
-   * `isHistoryWhole`: every transaction of earlier epochs that will ever be committed has been
-   * delivered.
+   * The role is established in `epoch`, so the tree is synchronised and clients may be served.
+   * `isHistoryWhole` says that every transaction of earlier epochs that will ever be committed has
+   * been delivered.
    */
   | {
       readonly do: 'serve'
@@ -178,13 +190,15 @@ export type Effect =
       readonly epoch: number
       readonly isHistoryWhole: boolean
     }
-  /** The tree of this member may be the wrong one, so clients must not read it. */
+  /** Stop serving reads, because this member's tree may be the wrong one. */
   | { readonly do: 'endReadOnly'; readonly reason: string }
   /** The recovery that an input `recover` ordered is durable. */
   | { readonly do: 'recovered' }
-  /** Leader: no further `propose` will be accepted; a hand-over is about to happen. */
+  /**
+   * On the leader, no further `propose` will be accepted, because a hand-over is about to happen.
+   */
   | { readonly do: 'stopProposing' }
-  /** Leader: REQUEST or REVALIDATE of a learner, for the pipeline. */
+  /** On the leader, pass a learner's REQUEST or REVALIDATE to the pipeline. */
   | {
       readonly do: 'forwarded'
       readonly link: LinkId
@@ -201,33 +215,39 @@ export type Effect =
       readonly from: PeerId
       readonly touches: Uint8Array
     }
-  /** Leader: a `sync` input is answered. */
+  /** On the leader, the answer to a `sync` input. */
   | { readonly do: 'synced'; readonly token: number }
-  /** Learner: answer PING with this zxid and the sessions heard from, then forget those. */
+  /**
+   * On a learner, answer the PING with this zxid and the sessions heard from, then forget those.
+   */
   | { readonly do: 'answerPing'; readonly link: LinkId; readonly zxid: Zxid }
-  /** Learner: the leader's answer to the oldest open sync or revalidation. */
+  /** On a learner, the leader's answer to the oldest open sync or revalidation. */
   | { readonly do: 'answered'; readonly packet: QuorumPacket }
   /**
    * This configuration is in force now: update files, addresses, links and `/zookeeper/config`.
-   * Unless it `isProven`, only another member says so, and only the addresses are updated.
+   * Without `isProven`, it was only reported by another member, and only the addresses are updated.
    */
   | { readonly do: 'activate'; readonly membership: Membership; readonly isProven: boolean }
   /**
-   * For metrics: the synchronisation of a learner by `diff` or `snap` begins, and `running` of them
-   * are in progress. Or this leader stepped down because voters had left it (`voterLost`).
+   * Count an event for the metrics. Either the synchronisation of a learner by `diff` or `snap`
+   * begins, and `running` of them are in progress. Or this leader stepped down because voters had
+   * left it (`voterLost`).
    */
   | {
       readonly do: 'count'
       readonly what: 'diff' | 'snap' | 'voterLost'
       readonly running: number
     }
-  /** For metrics: a member, possibly this one, has acknowledged a proposal before its commit. */
+  /**
+   * Tell the metrics that a member, possibly this one, has acknowledged a proposal before its
+   * commit.
+   */
   | { readonly do: 'acked'; readonly by: PeerId; readonly entry: Entry }
-  /** For the log of the member: a constant event and its facts. */
+  /** Write a line to the member's log, with a constant event name and its facts. */
   | {
       readonly do: 'note'
       readonly event: string
       readonly facts: Facts
-      /** Something is wrong that an administrator must decide about. */
+      /** True if something is wrong that an administrator must decide about. */
       readonly isWarning?: boolean
     }

@@ -29,7 +29,7 @@ interface Ballot extends Vote {
   readonly stance?: Stance | undefined
 }
 
-/** Order of votes, without the weight: newer epoch, then newer zxid, then larger id. */
+/** Compares two votes by epoch, then by zxid, and then by id. Weights are ignored. */
 function compareVotes(a: Vote, b: Vote): number {
   if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch ? 1 : -1
   if (a.zxid !== b.zxid) return a.zxid > b.zxid ? 1 : -1
@@ -52,7 +52,10 @@ function agrees(a: Ballot, b: Ballot): boolean {
  */
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
-/** Reports of different moments may contradict each other. After this many alarms all are new. */
+/**
+ * The turn from which the member may ask an administrator. Earlier, reports from different moments
+ * may contradict each other.
+ */
 const QUESTION_TURN = 3
 /** Until this many alarms have passed, a voter that wasn't heard may only be far away. */
 const HEARD_TURN = 2
@@ -63,7 +66,7 @@ export class Election {
   readonly #received = new Map<PeerId, Ballot>()
   /** Ballots of members that are not looking, whatever their round. */
   readonly #established = new Map<PeerId, Ballot>()
-  /** What each member that was heard in this election does. */
+  /** The state of each member that was heard in this election. */
   readonly #heard = new Map<PeerId, SenderState>()
   readonly #disks: DiskRules
   #turns = 0
@@ -188,7 +191,7 @@ export class Election {
     return false
   }
 
-  /** The oracle has answered whether this member may decide without the other of two voters. */
+  /** Handles the oracle's answer whether this member may decide without the other of two voters. */
   onVerdict(token: number): void {
     if (!this.#oracle.takes(token)) return
     if (!this.#hasQuorum) return
@@ -196,7 +199,10 @@ export class Election {
     this.#elect()
   }
 
-  /** A member can be reached again: do not let it wait for the end of a long pause. */
+  /**
+   * Sends this member's vote to a member that can be reached again, so that it needn't wait for the
+   * next repeat.
+   */
   onPeerUp(peer: PeerId): void {
     const { minNotificationMs } = this.#core.options
     this.#sendVote([peer])
@@ -205,7 +211,10 @@ export class Election {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: minNotificationMs })
   }
 
-  /** A member became unreachable: perhaps there is no vote left to wait for. */
+  /**
+   * Checks the votes again after a member became unreachable, because there may be none left to
+   * wait for.
+   */
   onPeerDown(): void {
     const isChanged = this.#reviewCandidates()
     if (isChanged) this.#voteAgain(this.#ownVote(), 'other candidates')
@@ -213,8 +222,8 @@ export class Election {
   }
 
   /**
-   * A member has told what its disk holds. Votes for a member that turns out to be unfit are taken
-   * back: safety rests on the promises of discovery, not on votes.
+   * Handles a member's disk report. Votes for a member that turns out to be unfit are taken back:
+   * safety rests on the promises of discovery, not on votes.
    */
   onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
@@ -231,13 +240,13 @@ export class Election {
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
   }
 
-  /** A notification of a voter. `Peer` handles those of other members. */
+  /** Handles a voter's notification. `Peer` handles those of other members. */
   onNotification(from: PeerId, notification: Notification): void {
     const { members } = this.#core
     if (notification.stance?.asks === true) this.#sendVote([from])
     if (!members.isVoter(from) || notification.state === SenderState.observing) return
     if (!members.isVoter(Number(notification.leader))) {
-      // Without a candidate it still says that it follows no leader any more.
+      // A vote without a candidate still shows that its sender no longer follows a leader.
       if (notification.state === SenderState.looking) this.#established.delete(from)
       if (this.#isAheadWithoutVote(from, notification)) this.#onBallot(from, notification)
       return
@@ -296,7 +305,7 @@ export class Election {
     this.#evaluate()
   }
 
-  /** A member without a vote that gets it back votes for the best history that is left. */
+  /** Votes for the best remaining history, once this member has got its vote back. */
   #helpTheBest(): void {
     const { voting } = this.#core
     const overheard = this.#disks.regainVoteByAll()
@@ -332,7 +341,10 @@ export class Election {
     }
   }
 
-  /** A fit candidate is better than any other, so sessions alone never outvote data. */
+  /**
+   * Whether one vote beats another. A fit candidate beats any unfit one, so a history with only
+   * newer sessions never outvotes one with data.
+   */
   #isBetter(vote: Vote, than: Vote): boolean {
     const { me, members, survey } = this.#core
     if (!members.mayLead(Number(vote.leader)) || survey.hasRefused(vote, false)) return false
@@ -404,7 +416,10 @@ export class Election {
     this.#notifyAll()
   }
 
-  /** At a start observers are told too: their answers show what their disks hold. */
+  /**
+   * Sends this member's vote to all voters. At a start, observers get it too, because their answers
+   * show what their disks hold.
+   */
   #notifyAll(): void {
     const { me, members } = this.#core
     this.#sendVote([...members.voters, ...this.#disks.awaitedObservers()].filter(id => id !== me))
@@ -470,7 +485,10 @@ export class Election {
     return ballot !== undefined && agrees(ballot, this.#ownBallot())
   }
 
-  /** When a quorum supports the proposal, wait a moment for a better vote, unless none can come. */
+  /**
+   * Checks whether a quorum supports the proposal. If so, waits a moment for a better vote, unless
+   * none can come.
+   */
   #evaluate(): void {
     if (!this.#hasQuorum) {
       this.#stopWaiting()

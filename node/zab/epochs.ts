@@ -17,7 +17,7 @@ export function isAhead(peer: Summary, own: Summary): boolean {
 /** Last epoch that can be used: its zxids are still positive as signed numbers. */
 export const EPOCH_MAX = 0x7fff_ffff
 
-/** Leader: finds an epoch that a quorum has never accepted ("getEpochToPropose"). */
+/** On the leader, finds an epoch that a quorum has never accepted ("getEpochToPropose"). */
 export class EpochProposal {
   readonly #offers = new Set<PeerId>()
   #epoch: number
@@ -34,7 +34,7 @@ export class EpochProposal {
   }
 
   /**
-   * A learner reports the epoch that it accepted last. Every learner can raise the new epoch. Only
+   * Records the epoch that a learner accepted last. Every learner can raise the new epoch. Only
    * voters count for the quorum, in every configuration that is or may come into force. Returns
    * whether this offer decided the epoch.
    */
@@ -63,20 +63,20 @@ const LONE_STRIDE = 16
  * The epoch that one of two voters begins without the other. `place` (0 or 1) is its place among
  * the two. If the oracle does not know which voter has the newest history, both may continue alone
  * from the same past, one after the other. With equal epochs their transactions would have equal
- * zxids. Each voter would take the other's transactions for its own, and their trees would differ
- * for ever, as Apache's do.
+ * zxids. Each voter would mistake the other's transactions for its own, and their trees would
+ * differ for ever, as Apache's do.
  */
 export function loneEpoch(next: number, place: number): number {
   return (Math.floor(next / LONE_STRIDE) + 2) * LONE_STRIDE + place
 }
 
-/** Learner: what to do with the epoch of LEADERINFO. */
+/** What a learner does with the epoch in LEADERINFO. */
 export type EpochAnswer =
   /** The leader's epoch is lower than one that this member promised to another leader. */
   | 'refuse'
-  /** Accepted before: this member's promise does not count again (-1 on the wire). */
+  /** This member has accepted the epoch before, so its promise doesn't count again. It sends -1. */
   | 'known'
-  /** acceptedEpoch must be durable before the answer leaves. */
+  /** This member accepts the epoch. acceptedEpoch must be durable before the answer is sent. */
   | 'accept'
 
 export function answerEpoch(offered: number, acceptedEpoch: number): EpochAnswer {

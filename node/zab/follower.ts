@@ -23,7 +23,8 @@ export class Follower {
   }
 
   /**
-   * `isServing`: before UPTODATE nothing is delivered, and commits are not passed to this method.
+   * Handles a packet from the leader. Before UPTODATE, `isServing` is false, nothing is delivered,
+   * and commits aren't passed to this method.
    */
   onPacket(packet: QuorumPacket, link: LinkId, isServing: boolean): void {
     if (packet.type === PacketType.proposal) this.#onProposal(packet, link)
@@ -84,8 +85,8 @@ export class Follower {
 }
 
 /**
- * A reconfig is in force (quorum.md "Committing a reconfiguration"): a member whose role or leader
- * changes leaves, and connects directly to the designated leader.
+ * Puts a committed reconfig into force (quorum.md "Committing a reconfiguration"). A member whose
+ * role or leader changes leaves, and connects directly to the designated leader.
  */
 export function activateConfig(core: Core, txn: Uint8Array, designated: PeerId): void {
   const config = configOfTxn(txn)

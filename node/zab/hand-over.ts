@@ -1,11 +1,11 @@
 /**
- * Leadership hand-over between zkcluster members. The leader pings its followers, and serves on
+ * Leadership hand-over between zkcluster members. The leader pings its followers, and keeps serving
  * until a successor has answered. Then it stops proposing, waits until everything is committed and
  * the successor has all of it, names that voter to all learners and steps down. The others connect
  * directly to the new leader. Discovery and synchronisation are those of any other leader, so
  * safety does not depend on the appointment. Apache members see the link close and start an
- * election. The former leader stands in it only if no other leader is found, and never if it is
- * stopping.
+ * election. The former leader is a candidate in it only if no other leader is found, and never if
+ * it is stopping.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
@@ -31,7 +31,7 @@ export class HandOver {
   readonly #isSlow: boolean
   #isOverdue = false
 
-  /** `round`: the round of pings that began with the request. */
+  /** `round` is the round of pings that began with the request. */
   constructor(
     core: Core,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
@@ -54,13 +54,16 @@ export class HandOver {
     return candidates.length === 0 || candidates.some(handle => this.#hasAnswered(handle))
   }
 
-  /** A requested successor may be far away, and needs another round trip for the last proposals. */
+  /**
+   * Extends the wait at the last proposal, because a requested successor may be far away and need
+   * another round trip.
+   */
   onLastProposal(): void {
     if (this.to === undefined) return
     this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
-  /** From now on only voters that can lead at once are candidates. */
+  /** Ends the wait. From now on, only voters that can lead at once are candidates. */
   onAlarm(): void {
     this.#isOverdue = true
   }
@@ -104,7 +107,10 @@ export class HandOver {
     return this.#hasAnswered(handle) && handle.hasSynced(this.#core.history.last)
   }
 
-  /** In an idle ensemble, a voter that has vanished has the whole history too. */
+  /**
+   * Whether a voter has answered the ping. Having the whole history isn't enough, because in an
+   * idle ensemble a vanished voter has that too.
+   */
   #hasAnswered(handle: LearnerHandle): boolean {
     return handle.confirmedRound >= this.#round
   }

@@ -21,12 +21,13 @@ export function isSuccessor(last: Zxid, next: Zxid): boolean {
 }
 
 /**
- * Delivered entries kept for learners that were away: at least `count`, and more while they fit.
+ * How many delivered entries are kept for learners that were away: at least `count`, and more while
+ * they fit.
  */
 export interface HistoryLimits {
   readonly count: number
   readonly maxBytes: number
-  /** Hard limit, even for a few large transactions. */
+  /** The hard limit, which applies even to a few large transactions. */
   readonly mostBytes: number
 }
 
@@ -38,7 +39,7 @@ export class History {
   #base: Zxid
   #last: Zxid
   #delivered: Zxid
-  /** The end of the newest one is `#last`, and is not kept up to date here. */
+  /** The terms. The newest one ends at `#last`, which isn't kept up to date in this list. */
   #terms: Terms = []
 
   constructor(limits: HistoryLimits, base: Zxid) {
@@ -61,7 +62,7 @@ export class History {
     return this.#delivered
   }
 
-  /** They reach further back than the entries. */
+  /** The terms of the history, which reach further back than the entries. */
   get terms(): Terms {
     return endingAt(this.#terms, this.#last)
   }
@@ -70,7 +71,7 @@ export class History {
     return this.#past.count + this.#open.length
   }
 
-  /** Entries that are logged and not delivered. */
+  /** The number of entries that are logged but not delivered. */
   get undelivered(): number {
     return this.#open.length
   }
@@ -153,7 +154,7 @@ export class History {
     if (tree < this.#delivered) this.#deliveredAre(tree)
   }
 
-  /** Another history ends at `zxid`, and the tree stands there too. */
+  /** Switches to another history, which ends at `zxid` in both the log and the tree. */
   reset(zxid: Zxid): void {
     this.#terms = []
     this.#endAt(zxid)
@@ -168,7 +169,7 @@ export class History {
     this.#delivered = zxid
   }
 
-  /** Takes over that the log ends at `last` and that the tree stands at `delivered`. */
+  /** Records that the log ends at `last`, and that the tree has reached `delivered`. */
   settle(last: Zxid, delivered: Zxid): void {
     invariant(delivered <= last, 'the tree is not ahead of the log')
     if (!this.has(last) || !this.has(delivered)) {
@@ -196,7 +197,7 @@ export class History {
     this.#trim()
   }
 
-  /** Only the zxid and the bytes of a delivered entry are kept. */
+  /** Delivers one entry, of which only the zxid and the bytes are kept. */
   #deliverOne(): Entry {
     const entry = this.#open.shift()
     if (entry === undefined) failInvariant('there is something to deliver')

@@ -9,7 +9,10 @@ import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 
-/** One connection on a quorum port. Never used again after `linkDown` or `close`. */
+/**
+ * Identifies one connection on a quorum port. An id is never used again after `linkDown` or
+ * `close`.
+ */
 export type LinkId = number
 
 /**
@@ -33,34 +36,37 @@ export interface LogSlice {
 
 /** What a member's disk and memory hold between two roles. */
 export interface DurableState {
-  /** Last durable transaction, contiguous from the snapshot; 0 for none; -1: the disk was lost. */
+  /**
+   * The last durable transaction that follows the snapshot without a gap. It is 0 if there is none,
+   * and -1 if the disk was lost.
+   */
   readonly lastLogged: Zxid
   /** Last transaction that the tree in memory contains; never above lastLogged. */
   readonly delivered: Zxid
   readonly acceptedEpoch: number
   readonly currentEpoch: number
   /**
-   * Identity of the ensemble that the data belongs to; undefined: none is stored, as in Apache's
-   * data.
+   * The id of the ensemble that the data belongs to. It is undefined if none is stored, as in
+   * Apache's data.
    */
   readonly ensembleId?: bigint | undefined
   /**
    * A transaction that was committed and is in the log. It may lag behind the last commit, but is
-   * never ahead of it; undefined: unknown.
+   * never ahead of it. It is undefined if no commit is known.
    */
   readonly committed?: Zxid | undefined
   /**
-   * The disk has lost transactions: the log ends before `committed`, or it had a gap and everything
-   * after the gap was set aside.
+   * True if the disk has lost transactions. Either the log ends before `committed`, or it had a gap
+   * and everything after the gap was set aside.
    */
   readonly isIncomplete?: boolean
-  /** With `isIncomplete`: the log had a hole before this transaction; undefined: no news of one. */
+  /** If the disk is incomplete because its log had a hole, a transaction after that hole. */
   readonly holeUpTo?: Zxid | undefined
   /** What the disk records about the origin of its history. Its terms count only with `recent`. */
   readonly lineage?: Lineage | undefined
   /**
    * The newest entries of the log, ending with lastLogged and reaching back to `delivered` at
-   * least; undefined: the history in memory is still correct up to lastLogged.
+   * least. It is undefined if the history in memory is still correct up to lastLogged.
    */
   readonly recent: { readonly base: Zxid; readonly entries: readonly Entry[] } | undefined
 }
@@ -74,9 +80,12 @@ export interface TreeFacts {
   readonly znodes: number
 }
 
-/** A person has decided that the data of this member is right. `recoveryRefusal` allows it. */
+/**
+ * An administrator's decision that this member's data is the right history. `recoveryRefusal` must
+ * have allowed it.
+ */
 export interface RecoveryOrder {
-  /** Undefined: the voters stay as they are. */
+  /** The new voters, or undefined if they stay as they are. */
   readonly voters: readonly PeerId[] | undefined
   readonly wallMs: number
   /** The number of sessions in this member's database. */
@@ -117,11 +126,13 @@ export const AlarmName = {
   /** The next leader should have answered its predecessor, or shown its learner that it is up. */
   handOver: 'handOver',
 } as const
-/** An alarm that was set again or cleared never goes off for its former setting. */
+/**
+ * The name of an alarm. An alarm that was set again or cleared never fires for its earlier setting.
+ */
 export type AlarmName = (typeof AlarmName)[keyof typeof AlarmName]
 
 export type Input =
-  /** Begins to take part. Once. */
+  /** The member starts taking part. This input comes only once. */
   | { readonly on: 'start' }
   /** The process will exit soon, so this member must not be elected any more. */
   | { readonly on: 'stopping' }
@@ -143,12 +154,17 @@ export type Input =
       readonly on: 'snapshot'
       readonly link: LinkId
       readonly zxid: Zxid
-      /** Whether it can be a later state of the local tree (node/tree/continuation.ts). */
+      /**
+       * Whether the snapshot can be a later state of the local tree (node/tree/continuation.ts).
+       */
       readonly continues: 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
     }
   /** A long transfer on this link makes progress. */
   | { readonly on: 'progress'; readonly link: LinkId }
-  /** Every appended entry up to here is durable. `isQuick`: this disk syncs almost instantly. */
+  /**
+   * Every appended entry up to here is durable. `isQuick` says that this disk syncs almost
+   * instantly.
+   */
   | { readonly on: 'durable'; readonly upTo: Zxid; readonly isQuick: boolean }
   /** All steps of the `persist` with this token are durable and its packets are on their way. */
   | { readonly on: 'persisted'; readonly token: number }
@@ -156,7 +172,10 @@ export type Input =
   | { readonly on: 'persisting' }
   /** The log cannot be truncated where a `persist` with this token demands. Nothing was changed. */
   | { readonly on: 'notTruncated'; readonly token: number }
-  /** Answer to `readLog`; undefined: a snapshot is cheaper, or the log has a gap on the way. */
+  /**
+   * The answer to `readLog`. The slice is undefined if a snapshot is cheaper, or if the log has a
+   * gap.
+   */
   | { readonly on: 'logRead'; readonly token: number; readonly slice: LogSlice | undefined }
   /** A write or sync failed. Only what was reported durable before counts as durable. */
   | { readonly on: 'diskFailed'; readonly reason: string }
@@ -164,26 +183,31 @@ export type Input =
   | { readonly on: 'wrongTree' }
   /** Another history is about to replace everything on disk. */
   | { readonly on: 'replaced' }
-  /** Answered with `recovered`. */
+  /** An administrator has ordered a recovery. It is answered with `recovered`. */
   | { readonly on: 'recover'; readonly order: RecoveryOrder }
   /** Answer to `settle`. */
   | { readonly on: 'settled'; readonly generation: number; readonly state: DurableState }
   | { readonly on: 'alarm'; readonly name: AlarmName }
   /** Answer to `askOracle`: the oracle's verdict at this moment. */
   | { readonly on: 'oracle'; readonly token: number; readonly mayLeadAlone: boolean }
-  /** Leader: the next transactions. A reconfig comes alone, with the `config` that it proposes. */
+  /**
+   * On the leader, the next transactions to propose. A reconfig comes alone, with the `config` that
+   * it proposes.
+   */
   | { readonly on: 'propose'; readonly entries: readonly Entry[]; readonly config?: Membership }
-  /** Learner: REQUESTs or REVALIDATEs for the leader. Dropped when there is no leader. */
+  /**
+   * On a learner, REQUESTs or REVALIDATEs for the leader. They are dropped if there is no leader.
+   */
   | { readonly on: 'forward'; readonly packets: readonly QuorumPacket[] }
-  /** Leader: an answer of the pipeline to a learner (REVALIDATE). */
+  /** On the leader, the pipeline's answer to a learner's REVALIDATE. */
   | { readonly on: 'answer'; readonly link: LinkId; readonly packet: QuorumPacket }
   /**
-   * Leader: sync. With a link, it is for a client of that learner, and SYNC on the link answers it.
-   * Without one, it is for a client of this member, and `synced` with the same token answers it. It
-   * comes after the proposals of every earlier request.
+   * On the leader, a sync request. With a link, it is for a client of that learner, and SYNC on the
+   * link answers it. Without one, it is for a client of this member, and `synced` with the same
+   * token answers it. It comes after the proposals of every earlier request.
    */
   | { readonly on: 'sync'; readonly token: number; readonly link: LinkId | undefined }
-  /** Leader: hand over the leadership, to `to` or to any synchronised voter. */
+  /** On the leader, a request to hand over to `to`, or to any synchronised voter. */
   | ({ readonly on: 'handOver' } & HandOverRequest)
 
 /** The inputs that `Peer` passes to the current role. It handles the others itself. */

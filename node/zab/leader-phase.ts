@@ -1,17 +1,17 @@
 /** How far a leader has come. */
 export type LeaderPhase =
-  /** Collecting accepted epochs. */
+  /** The leader collects the epochs that its learners have accepted. */
   | 'discovery'
   /** acceptedEpoch is being made durable. */
   | 'accepting'
-  /** Collecting promises (ACKEPOCH). */
+  /** The leader collects promises (ACKEPOCH). */
   | 'promises'
   /** currentEpoch is being made durable. */
   | 'entering'
-  /** Sending history, collecting acks of NEWLEADER. */
+  /** The leader sends its history, and collects the acks of NEWLEADER. */
   | 'synchronisation'
   | 'established'
-  /** No new proposals; hands over the leadership once another voter is synchronised. */
+  /** The leader makes no new proposals, and hands over once another voter is synchronised. */
   | 'handingOver'
 
 const ORDER: readonly LeaderPhase[] = [

@@ -18,7 +18,7 @@ import type { LearnerHandle } from './learner-handle.ts'
 import { isOpenReconfig } from './members.ts'
 import { planSync } from './sync-plan.ts'
 
-/** A slice of history ends early with the entry that exceeds this. */
+/** The size limit of a slice of history, which ends with the entry that exceeds it. */
 export const SLICE_BYTES: number = 256 * 1024
 /** Smaller slices are not worth compressing. */
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
@@ -33,7 +33,7 @@ export interface SyncSource {
   committedTo(): Zxid
   /** Closes the link of a learner that must connect again. */
   close(handle: LearnerHandle, reason: string): void
-  /** A learner gets live traffic from now on. */
+  /** Called when a learner starts getting live traffic. */
   onSyncing(): void
 }
 
@@ -42,9 +42,9 @@ type SyncMeans = 'diff' | 'snap'
 
 /** The history on its way to one learner. */
 class Transfer {
-  /** Undefined until it is decided. */
+  /** The kind of synchronisation, or undefined until it is decided. */
   means: SyncMeans | undefined = undefined
-  /** Token for reading the log on the learner's behalf; -1: the log is not read. */
+  /** The token for reading the log on the learner's behalf, or -1 if the log isn't being read. */
   feed = -1
   isAwaitingLog = false
   /** The last zxid that was sent. */
@@ -56,7 +56,7 @@ export class LearnerSync {
   readonly #core: Core
   readonly #handles: ReadonlyMap<LinkId, LearnerHandle>
   readonly #source: SyncSource
-  /** From `begin` until the learner acknowledges NEWLEADER. */
+  /** The transfers, each of which lasts from `begin` until the learner acknowledges NEWLEADER. */
   readonly #transfers = new WeakMap<LearnerHandle, Transfer>()
   /**
    * Learners whose DIFF from the log on disk broke off: another DIFF would fail at the same place.
@@ -104,7 +104,7 @@ export class LearnerSync {
     }
   }
 
-  /** The learner has acknowledged NEWLEADER. */
+  /** Called when the learner has acknowledged NEWLEADER. */
   onSynced(handle: LearnerHandle): void {
     this.#transfers.delete(handle)
     this.#core.survey.trustDisk(handle.id)
@@ -117,8 +117,9 @@ export class LearnerSync {
   }
 
   /**
-   * An Apache learner tells its leader only the newest zxid of its log, and a disk of another
-   * ensemble may have the same one. So the learner gets a snapshot if its disk may be another one.
+   * Whether a learner must get a snapshot to be safe. An Apache learner tells its leader only the
+   * newest zxid of its log, and a disk of another ensemble may have the same one. So the learner
+   * gets a snapshot if its disk may be another one.
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
@@ -128,9 +129,9 @@ export class LearnerSync {
   }
 
   /**
-   * An Apache learner keeps its log when it gets a snapshot, and replays what lies behind the
-   * snapshot at its next start. So a log that is too long is truncated first, and the learner gets
-   * the snapshot when it connects again. Returns false if its log cannot be truncated there.
+   * An Apache learner keeps its log when it gets a snapshot, and replays what follows the snapshot
+   * at its next start. So a log that is too long is truncated first, and the learner gets the
+   * snapshot when it connects again. Returns false if its log cannot be truncated there.
    */
   #replaceHistory(handle: LearnerHandle, max: Zxid): boolean {
     const { id, lastLogged, link } = handle
@@ -157,7 +158,7 @@ export class LearnerSync {
     for (const handle of this.#handles.values()) this.#continue(handle)
   }
 
-  /** The log was read, or cannot be read. */
+  /** Handles a slice of the log, or the news that the log can't be read. */
   onLogRead(token: number, slice: LogSlice | undefined): void {
     for (const handle of this.#handles.values()) {
       const transfer = this.#transfers.get(handle)
@@ -210,7 +211,7 @@ export class LearnerSync {
     return true
   }
 
-  /** Apache learners do not read ANCESTRY. */
+  /** Sends ANCESTRY, except to Apache's learners, which don't understand it. */
   #sendAncestry(handle: LearnerHandle, { zxid, entry }: CommonPoint): void {
     const { disk, options, survey } = this.#core
     const features = handle.features & options.features
@@ -255,8 +256,8 @@ export class LearnerSync {
   }
 
   /**
-   * Observers beyond the limit must connect again later. Voters are always served, because the
-   * quorum needs them (Apache's throttler).
+   * Whether a synchronisation may begin now. Observers beyond the limit must connect again later.
+   * Voters are always served, because the quorum needs them (Apache's throttler).
    */
   #mayBegin(handle: LearnerHandle, means: SyncMeans): boolean {
     const { diffSyncsMax, snapSyncsMax } = this.#core.options

@@ -106,7 +106,7 @@ export class Leader {
     this.#proceed()
   }
 
-  /** There may be a quorum now: continues with whatever waited for it. */
+  /** Continues with whatever was waiting for a quorum, because there may be one now. */
   #proceed(): void {
     if (this.#phase === 'discovery') {
       if (this.#proposal.decide(this.#core.members.rules)) this.#accept()
@@ -318,7 +318,7 @@ export class Leader {
     }
   }
 
-  /** The epoch is decided. It must be durable here before any learner hears of it. */
+  /** Makes the decided epoch durable, which must happen before any learner hears of it. */
   #accept(): void {
     const { me, members } = this.#core
     const epoch = this.#proposal.decided
@@ -368,10 +368,10 @@ export class Leader {
   }
 
   /**
-   * The identity of this member, that of a follower, or a new one. A follower's never replaces one
-   * that this disk has, because that follower would take it as proof of a common history. A quorum
-   * with an Apache member chooses no new one: Apache members store none, so the next leader might
-   * not get it.
+   * Chooses the ensemble id, which is this member's, a follower's, or a new one. A follower's id
+   * never replaces one that this disk has, because that follower would take it as proof of a common
+   * history. A quorum with an Apache member chooses no new one: Apache members store none, so the
+   * next leader might not get it.
    */
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core
@@ -557,9 +557,9 @@ export class Leader {
   }
 
   /**
-   * A learner has received another part of a long history. While the transfer makes progress, the
-   * leader waits for its quorum beyond initLimit. Synchronised learners send nothing meanwhile, so
-   * their silence does not count.
+   * Called when a learner has received another part of a long history. While the transfer makes
+   * progress, the leader waits for its quorum beyond initLimit. Synchronised learners send nothing
+   * meanwhile, so their silence does not count.
    */
   #onHistoryMoves(): void {
     if (this.isEstablished) return

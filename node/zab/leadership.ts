@@ -19,7 +19,7 @@ interface LeaderState {
   isSynced(id: PeerId): boolean
   /** Whether the members that acknowledge proposals form a quorum. */
   canCommit(): boolean
-  /** There may be a quorum now: continues with whatever waited for it. */
+  /** Continues with whatever was waiting for a quorum, because there may be one now. */
   proceed(): void
 }
 
@@ -31,10 +31,14 @@ export class Leadership {
   readonly #searching = new Set<PeerId>()
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
-  /** This leader has no quorum, and keeps its role only because of `#areVotersOnTheirWay`. */
+  /**
+   * True if this leader has no quorum, and keeps its role only because of `#areVotersOnTheirWay`.
+   */
   #isHoldingOn = false
   readonly #oracle: Oracle
-  /** The oracle's last answer allowed this member to lead without the other of two voters. */
+  /**
+   * True if the oracle's last answer allowed this member to lead without the other of two voters.
+   */
   #isAlone: boolean
   #halfTicks = 0
   #phaseHalfTicks = 0
@@ -47,7 +51,7 @@ export class Leadership {
     this.#isAlone = core.members.isAlone
   }
 
-  /** A phase begins, or a long transfer makes progress. */
+  /** Restarts the time limit, because a phase has begun or a long transfer is making progress. */
   extend(): void {
     this.#phaseHalfTicks = 0
   }
@@ -80,8 +84,8 @@ export class Leadership {
   }
 
   /**
-   * A leader that cannot commit must not serve clients for long. But a link that broke may be
-   * restored within moments.
+   * Handles a lost link. A leader that cannot commit must not serve clients for long. But a link
+   * that broke may be restored within moments.
    */
   onLinkLost(id: PeerId): void {
     if (this.#core.members.isVoter(id)) this.#lost.add(id)
@@ -134,8 +138,9 @@ export class Leadership {
   }
 
   /**
-   * A successor may get its first quorum from the former leader, which then exits while distant
-   * voters are still connecting. An election would only make them start over.
+   * Whether voters are probably still connecting. A successor may get its first quorum from the
+   * former leader, which then exits while distant voters are still connecting. An election would
+   * only make them start over.
    */
   get #areVotersOnTheirWay(): boolean {
     const { contacts, members, options } = this.#core

@@ -6,13 +6,13 @@ import type { LinkId } from './inputs.ts'
 import { Silence } from './liveness.ts'
 
 export type HandlePhase =
-  /** Connected; has sent nothing. */
+  /** The learner has connected, but sent nothing. */
   | 'connected'
-  /** FOLLOWERINFO or OBSERVERINFO has come: waits for the epoch. */
+  /** FOLLOWERINFO or OBSERVERINFO has arrived, and the learner waits for the epoch. */
   | 'registered'
   /** LEADERINFO is sent. */
   | 'offered'
-  /** ACKEPOCH has come: waits until the leader's own currentEpoch is durable. */
+  /** ACKEPOCH has arrived, and the learner waits until the leader's own currentEpoch is durable. */
   | 'promised'
   /** History is being sent, a slice at a time. */
   | 'catchingUp'
@@ -39,9 +39,9 @@ export interface Introduction {
   readonly id: PeerId
   readonly isObserver: boolean
   readonly features: number
-  /** Identity of the ensemble that its data belongs to; 0: unknown. */
+  /** The id of the ensemble that its data belongs to, or 0 if it is unknown. */
   readonly ensembleId: bigint
-  /** Tells two processes with one id apart; 0: unknown. */
+  /** A number that distinguishes two processes with the same server id, or 0 if it is unknown. */
   readonly processId: bigint
   /** Version of the configuration that it knows. */
   readonly configVersion: bigint
@@ -56,7 +56,7 @@ const UNKNOWN: Introduction = {
   configVersion: 0n,
 }
 
-/** Throws JuteError. */
+/** Reads a learner's first packet. Throws JuteError if it is malformed. */
 export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): Introduction {
   const info = data === null ? undefined : readLearnerInfo(data)
   const id = Number(info?.serverId ?? -1n)
@@ -73,13 +73,19 @@ export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): In
 
 export const ID_IS_CONNECTED = 'another process with its id is connected, or was a moment ago'
 
-/** A learner answers a ping every half tick. */
+/**
+ * A learner counts as alive if it was heard within this many half ticks. It answers a ping in each
+ * one.
+ */
 const ALIVE_HALF_TICKS = 2
 
 /** Limit of unanswered pings whose rounds are known. */
 const PINGS_MAX = 1024
 
-/** A learner passes through every phase, in order. Each transition asserts that. */
+/**
+ * The leader's record of a learner. A learner passes through every phase in order, which each
+ * transition asserts.
+ */
 export class LearnerHandle {
   readonly link: LinkId
   readonly silence: Silence
@@ -130,7 +136,7 @@ export class LearnerHandle {
     return this.#introduction.ensembleId
   }
 
-  /** Zxid of its ACKEPOCH. */
+  /** The last zxid in the learner's log, from its ACKEPOCH. */
   get lastLogged(): Zxid {
     return this.#lastLogged
   }
@@ -140,7 +146,9 @@ export class LearnerHandle {
     return this.#acked
   }
 
-  /** Its disk has space for more writes, as far as is known: it may lead. */
+  /**
+   * Whether the learner's disk has space for more writes as far as is known, so that it could lead.
+   */
   get hasSpace(): boolean {
     return this.#hasSpace
   }
@@ -168,7 +176,10 @@ export class LearnerHandle {
     this.#enter('catchingUp')
   }
 
-  /** The history up to `syncedTo` is sent, and the learner has `limitTicks` to acknowledge it. */
+  /**
+   * Records that the history up to `syncedTo` is sent, and the learner has `limitTicks` to
+   * acknowledge it.
+   */
   newLeaderSent(syncedTo: Zxid, limitTicks: number): void {
     this.#enter('syncing')
     this.#syncedTo = syncedTo
@@ -179,7 +190,10 @@ export class LearnerHandle {
     this.#enter('synced')
   }
 
-  /** Until now the learner had nothing to send, so its silence counts from here. */
+  /**
+   * Records that UPTODATE was sent. The learner had nothing to send before, so its silence counts
+   * from now.
+   */
   upToDateSent(limitTicks: number): void {
     this.#enter('upToDate')
     this.silence.setLimit(limitTicks)

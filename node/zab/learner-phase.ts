@@ -1,6 +1,6 @@
 /** How far a learner has come. */
 export type LearnerPhase =
-  /** Trying to reach the leader. */
+  /** The learner is trying to reach the leader. */
   | 'connecting'
   /** FOLLOWERINFO or OBSERVERINFO is sent. */
   | 'registered'
@@ -8,11 +8,14 @@ export type LearnerPhase =
   | 'promising'
   /** ACKEPOCH is sent: DIFF, TRUNC or SNAP comes next. */
   | 'promised'
-  /** Collecting history up to NEWLEADER. */
+  /** The learner collects the history up to NEWLEADER. */
   | 'syncing'
-  /** NEWLEADER has come: history, then currentEpoch, then the ack. */
+  /**
+   * NEWLEADER has arrived. The learner writes the history, then currentEpoch, and then sends the
+   * ack.
+   */
   | 'logging'
-  /** Acknowledged; waiting for UPTODATE. */
+  /** The learner has acknowledged NEWLEADER, and waits for UPTODATE. */
   | 'acked'
   /** UPTODATE has come: committed transactions are delivered, slice by slice. */
   | 'delivering'

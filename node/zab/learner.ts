@@ -51,7 +51,7 @@ import { APPOINTED_ROUND, type Decision } from './vote.ts'
 const ONE_WAY_MS = 500
 
 export class Learner {
-  /** This member receives committed transactions, but its acks do not count. */
+  /** True if this member receives committed transactions, but its acks do not count. */
   readonly isObserving: boolean
   readonly leader: PeerId
   readonly #core: Core
@@ -62,11 +62,14 @@ export class Learner {
   /** Serves observers while this member follows. */
   #master: ObserverMaster | undefined = undefined
   #servedBy: PeerId | undefined = undefined
-  /** The observer master is an Apache member. */
+  /** True if the observer master is an Apache member. */
   #isMasterSlow = false
-  /** Apache's leader expects nothing but the ack after NEWLEADER. */
+  /**
+   * Whether pings may be answered early. Apache's leader expects nothing but the ack after
+   * NEWLEADER.
+   */
   #takesEarlyPings = false
-  /** The disk has taken more of the history since the last check. */
+  /** True if more of the history has been written since the last check. */
   #hasPersisted = false
   #phase: LearnerPhase = 'connecting'
   #link: LinkId = -1
@@ -129,8 +132,9 @@ export class Learner {
   }
 
   /**
-   * Nothing shows that the leader is up: it was appointed, or its election connection has ended. It
-   * must accept the link or say that it leads, in the time that this many messages take in a row.
+   * Sets a deadline for a leader that isn't known to be up, because it was appointed or its
+   * election connection has ended. It must accept the link or say that it leads, in the time that
+   * this many messages take in a row.
    */
   expectSignOfLife(messages: number): void {
     if (this.#expectsSignOfLife) return
@@ -169,9 +173,9 @@ export class Learner {
   }
 
   /**
-   * An Apache leader counts a voter that only observes towards its quorum, although that voter
-   * acknowledges nothing. If the others are no quorum without it, a new epoch must begin, in which
-   * it counts.
+   * Leaves the leader if the quorum needs this member's vote. An Apache leader counts a voter that
+   * only observes towards its quorum, although that voter acknowledges nothing. If the others are
+   * no quorum without it, a new epoch must begin, in which it counts.
    */
   #leaveIfVoteIsNeeded(): void {
     const { contacts, isObserver, me, members } = this.#core
@@ -486,7 +490,9 @@ export class Learner {
     this.#token = this.#core.persist([{ step: 'acceptedEpoch', epoch }], [envelope])
   }
 
-  /** The first packet of synchronisation, except SNAP, which comes as `snapshot`. */
+  /**
+   * Handles the first packet of a synchronisation. A SNAP arrives as the input `snapshot` instead.
+   */
   #onFirst(received: QuorumPacket): void {
     const { disk, history } = this.#core
     if (this.#admission.asksForSnapshot()) return
@@ -533,8 +539,9 @@ export class Learner {
   }
 
   /**
-   * quorum.md "Learner synchronisation": the history becomes durable, then currentEpoch, then the
-   * ack leaves. No ack of a proposal precedes that of NEWLEADER (ZOOKEEPER-3911, 4643, 4646, 4685).
+   * Handles NEWLEADER (quorum.md "Learner synchronisation"). First the history becomes durable,
+   * then currentEpoch, then the ack leaves. No ack of a proposal precedes that of NEWLEADER
+   * (ZOOKEEPER-3911, 4643, 4646, 4685).
    */
   #onNewLeader(received: QuorumPacket): void {
     if (received.zxid !== epochZxid(this.#epoch)) {
@@ -561,9 +568,9 @@ export class Learner {
   }
 
   /**
-   * A member must know the configuration of every reconfig in its log, also after a crash. So a
-   * newer configuration is written before the history that holds its reconfig, and a void one is
-   * replaced only after its reconfig is truncated.
+   * Adopts the leader's configuration. A member must know the configuration of every reconfig in
+   * its log, even after a crash. So a newer configuration is written before the history that holds
+   * its reconfig, and a void one is replaced only after its reconfig is truncated.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return
@@ -587,8 +594,9 @@ export class Learner {
   }
 
   /**
-   * Commits are collected until UPTODATE: only then is the leader known to be established. More
-   * commits may arrive while the committed history is being delivered.
+   * Handles packets after NEWLEADER. Commits are collected until UPTODATE, because only then is the
+   * leader known to be established. More commits may arrive while the committed history is being
+   * delivered.
    */
   #afterNewLeader(received: QuorumPacket): void {
     switch (received.type) {

@@ -61,9 +61,12 @@ export function hasSameVoters(a: Membership, b: Membership): boolean {
 
 export class Members {
   readonly isReconfigEnabled: boolean
-  /** What the files said when the process started. */
+  /** The configuration in the files when the process started. */
   readonly filed: Membership
-  /** In force according to this member's own history, or to a leader that synchronised it. */
+  /**
+   * The configuration that is in force according to this member's own history, or to a leader that
+   * synchronised it.
+   */
   #committed: Membership
   /** A newer configuration that another member reports as in force, without proof. */
   #heard: Membership | undefined = undefined
@@ -84,7 +87,7 @@ export class Members {
     this.#refresh()
   }
 
-  /** In force, as far as this member knows. */
+  /** The configuration in force, as far as this member knows. */
   get committed(): Membership {
     return this.#heard ?? this.#committed
   }
@@ -98,7 +101,7 @@ export class Members {
     return this.#committed
   }
 
-  /** Only another member's word says that the voters have changed. */
+  /** Whether the voters have changed only according to another member's report. */
   get hasUnprovenVoters(): boolean {
     return !hasSameVoters(this.committed, this.#committed)
   }
@@ -123,8 +126,8 @@ export class Members {
   }
 
   /**
-   * The configurations whose quorums count now: the committed one first, then a newer one if there
-   * is any.
+   * The configurations whose quorums count now, which are the committed one and a newer one if
+   * there is any.
    */
   get rules(): readonly QuorumRule[] {
     return this.#rules
@@ -140,7 +143,10 @@ export class Members {
     return this.#rules.some(rule => withoutOther(rule, id) !== rule)
   }
 
-  /** `id` alone is a majority of two voters, until `standTogether` or a new configuration. */
+  /**
+   * Lets `id` count as a majority of two voters by itself, until `standTogether` or a new
+   * configuration.
+   */
   standAlone(id: PeerId): void {
     this.#isAlone = this.isOneOfTwo(id)
     this.#rules = this.#rules.map(rule => withoutOther(rule, id))
@@ -154,7 +160,7 @@ export class Members {
     return this.#isAlone
   }
 
-  /** Voters of all these configurations, ascending. Only their votes count. */
+  /** The voters of all configurations that count, sorted by id. Only their votes matter. */
   get voters(): readonly PeerId[] {
     return this.#voters
   }
@@ -178,7 +184,10 @@ export class Members {
     return this.#rules.some(rule => weightIn(rule, id) > 0)
   }
 
-  /** With reconfig disabled configurations from the wire are ignored (ZOOKEEPER-3829). */
+  /**
+   * Records a proposed configuration. With reconfig disabled, configurations from other members are
+   * ignored (ZOOKEEPER-3829).
+   */
   see(membership: Membership): boolean {
     if (!this.isReconfigEnabled || membership.version <= this.#lastSeen.version) return false
     this.#lastSeen = membership
@@ -186,7 +195,7 @@ export class Members {
     return true
   }
 
-  /** The proposal last seen is void: no valid history contains its transaction. */
+  /** Forgets the last proposed configuration, because no valid history contains its transaction. */
   forgetProposal(): void {
     this.#lastSeen = this.#committed
     this.#refresh()
@@ -207,8 +216,8 @@ export class Members {
   }
 
   /**
-   * Another member reports that this configuration is in force. It counts until `activate` brings
-   * proof. Returns what changed.
+   * Records that another member reports that this configuration is in force. It counts until
+   * `activate` brings proof. Returns what changed.
    */
   hear(membership: Membership): 'nothing' | 'version' | 'members' {
     const before = this.committed
@@ -219,8 +228,8 @@ export class Members {
   }
 
   /**
-   * A configuration is committed. It comes into force if it is the newest one, and a configuration
-   * that was only reported is dropped. Returns whether anything changed.
+   * Records a committed configuration. It comes into force if it is the newest one, and a
+   * configuration that was only reported is dropped. Returns whether anything changed.
    */
   activate(membership: Membership): boolean {
     const isNewer = membership.version > this.#committed.version
@@ -232,7 +241,10 @@ export class Members {
     return true
   }
 
-  /** A recovery needs no quorum of the former voters. Returns whether anything changed. */
+  /**
+   * Imposes the configuration of a recovery, which needs no quorum of the former voters. Returns
+   * whether anything changed.
+   */
   impose(membership: Membership): boolean {
     if (isSameMembership(membership, this.#committed)) return false
     this.#committed = membership

@@ -10,23 +10,26 @@ import { isQuorumOfAll } from './quorum.ts'
 /** What a member does in an election. The names are facts of the log line `no leader yet`. */
 export type ElectionStatus =
   | 'agree'
-  /** It votes for another member, or in another round. */
+  /** The member votes for another member, or in another round. */
   | 'disagree'
-  /** It follows or leads, but no quorum was heard to. */
+  /** The member follows or leads, but no quorum is known to be with it. */
   | 'withLeader'
-  /** Its disk is empty or incomplete. */
+  /** The member's disk is empty or incomplete. */
   | 'withoutVote'
-  /** Its disk lacks acknowledged changes, or a recovery has replaced its history. */
+  /** The member's disk lacks acknowledged changes, or a recovery has replaced its history. */
   | 'unfit'
   /** A member of another ensemble answers at its address. */
   | 'ofAnotherEnsemble'
-  /** No connection to its election port. */
+  /** There is no connection to the member's election port. */
   | 'unreachable'
   | 'notHeard'
 
 export type ElectionStatuses = ReadonlyMap<PeerId, ElectionStatus>
 
-/** `agree`, `withoutVote` and `notHeard` are always there. */
+/**
+ * Lists the members by status for the log. `agree`, `withoutVote` and `notHeard` are always
+ * included.
+ */
 export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): Facts {
   const facts: Record<string, string> = { agree: 'none', withoutVote: 'none', notHeard: 'none' }
   for (const [status, members] of Map.groupBy(statuses, ([, each]) => each)) {
@@ -46,15 +49,18 @@ const MISSING_LOG =
   'restore a backup, or accept the loss with `zk recover`'
 
 interface ElectionContext {
-  /** A quorum follows a leader with the id of this member. */
+  /** True if a quorum follows a leader that has this member's id. */
   readonly isLed: boolean
-  /** Members that start together may still be on their way. */
+  /** True while members that were started together may still be on their way. */
   readonly isEarly: boolean
   /** Members whose reports are newer than the verdict. */
   readonly confirming: ReadonlySet<PeerId>
 }
 
-/** What only a person can answer; undefined: the members need nothing but each other. */
+/**
+ * Returns the question that only an administrator can answer, or undefined if the members only need
+ * to reach each other.
+ */
 export function questionOf(
   core: Core,
   { inConflict, unfit }: Verdict,
@@ -76,7 +82,7 @@ export function questionOf(
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
   const away = core.members.voters.filter(id => !isThere(statuses, id))
-  // A member that has a leader is only cut off from this one.
+  // A member that has a leader isn't a candidate. It is merely cut off from this member.
   const stands = (id: PeerId): boolean =>
     ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>

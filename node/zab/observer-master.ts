@@ -33,7 +33,7 @@ export class ObserverMaster {
   readonly #leaderLink: LinkId
   readonly #handles = new Map<LinkId, LearnerHandle>()
   readonly #learnerSync: LearnerSync
-  /** Origin of each open request, oldest first; undefined: this member itself. */
+  /** The origin of each open request, oldest first. Undefined stands for this member itself. */
   readonly #syncs: Route[] = []
   readonly #revalidations: Route[] = []
   /**
@@ -155,7 +155,8 @@ export class ObserverMaster {
   }
 
   /**
-   * This member has delivered `entry`; `designated` names the leader when the entry is a reconfig.
+   * Sends a delivered entry to the observers. `designated` names the leader when the entry is a
+   * reconfig.
    */
   inform(entry: Entry, designated: PeerId | undefined): void {
     const { zxid, bytes } = entry

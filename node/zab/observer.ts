@@ -17,7 +17,10 @@ export class Observer {
     this.#core = core
   }
 
-  /** `isServing`: before UPTODATE transactions are logged, and delivered later. */
+  /**
+   * Handles a packet from the leader. Before UPTODATE, `isServing` is false, and transactions are
+   * logged but delivered later.
+   */
   onPacket(packet: QuorumPacket, _link: LinkId, isServing: boolean): void {
     if (packet.type === PacketType.inform) {
       this.#onInform(packet.zxid, packet.data, isServing)
@@ -30,7 +33,7 @@ export class Observer {
     }
   }
 
-  /** Returns whether the transaction was new. */
+  /** Handles an INFORM, and returns whether its transaction was new. */
   #onInform(zxid: Zxid, data: Uint8Array | null, isServing: boolean): boolean {
     const { history } = this.#core
     if (zxid <= history.last) return false

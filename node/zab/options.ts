@@ -2,7 +2,9 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { Feature } from '../../lib/wire/records/quorum.ts'
 
-/** All values are set: node/config fills in the defaults. A tick lasts tickTimeMs. */
+/**
+ * The settings of consensus, with all defaults filled in by node/config. A tick lasts tickTimeMs.
+ */
 export interface ZabOptions {
   readonly me: PeerId
   readonly tickTimeMs: number
@@ -15,18 +17,21 @@ export interface ZabOptions {
   readonly leaderTimeoutMs: number
   /**
    * After this many commits the leader chooses followers that get proposals late
-   * (deferred-proposals.ts); 0: never.
+   * (deferred-proposals.ts). With 0, it never does.
    */
   readonly deferAfterCommits: number
-  /** A commit that takes longer is late. */
+  /** A commit counts as late if it takes longer than this. */
   readonly lateCommitMs: number
-  /** The ack of every n-th transaction is reported, with its sender; 0: none is. */
+  /** The ack of every n-th transaction is reported, with its sender. With 0, none is. */
   readonly ackTimedEvery: number
-  /** Time to reach the leader (`connectToLearnerMasterLimit`); 0: initLimit. */
+  /**
+   * The time limit for reaching the leader (`connectToLearnerMasterLimit`). With 0, initLimit
+   * applies.
+   */
   readonly connectLimitTicks: number
   /**
    * How long an elected leader without a quorum ignores voters that look for a leader
-   * (`leader.maxTimeToWaitForEpoch`); undefined: one tick, doubled after each failure.
+   * (`leader.maxTimeToWaitForEpoch`). By default it is one tick, doubled after each failure.
    */
   readonly epochWaitMs: number | undefined
   /** First and longest pause between repeated notifications. */
@@ -47,11 +52,11 @@ export interface ZabOptions {
   /** Fewer than `historyCount` are kept if their total size exceeds this limit. */
   readonly historyMostBytes: number
   /**
-   * A learner that is further behind is synchronised from the log on disk
+   * If true, a learner that is further behind is synchronised from the log on disk
    * (`zookeeper.snapshotSizeFactor` >= 0).
    */
   readonly isLogSynced: boolean
-  /** Every learner gets a snapshot (`zookeeper.forceSnapshotSync`). */
+  /** If true, every learner gets a snapshot (`zookeeper.forceSnapshotSync`). */
   readonly isSnapshotForced: boolean
   /** Limits of simultaneous synchronisations. Observers beyond them must reconnect later. */
   readonly snapSyncsMax: number
@@ -68,11 +73,13 @@ export interface ZabOptions {
    */
   readonly isSyncConfirmed: boolean
   /**
-   * The administrator has marked this member as new (`initialize`), so its empty disk is correct.
+   * True if the administrator has marked this member as new (`initialize`), so its empty disk is
+   * correct.
    */
   readonly isEmptyTrusted: boolean
   /**
-   * This member observes even if no configuration lists it; otherwise it would become a follower.
+   * If true, this member observes even if no configuration lists it. Otherwise it would become a
+   * follower.
    */
   readonly isPinnedObserver: boolean
   /**
@@ -85,11 +92,14 @@ export interface ZabOptions {
    */
   readonly observerReconnectDelayMs: number
   /**
-   * Observers connect to followers, and this member serves them while it follows (quorum.md
-   * "Observer masters").
+   * If true, observers connect to followers, and this member serves them while it follows
+   * (quorum.md "Observer masters").
    */
   readonly hasObserverMasters: boolean
-  /** An external oracle may speak for the other of two voters (`oraclePath`); see oracle.ts. */
+  /**
+   * If true, an external oracle may speak for the other of two voters (`oraclePath`); see
+   * oracle.ts.
+   */
   readonly hasOracle: boolean
   /**
    * How long an empty member waits for voters that it has not heard: they may start later and hold
@@ -102,8 +112,8 @@ export interface ZabOptions {
    */
   readonly startWaitMs: number
   /**
-   * A random number of this process. It is the identity that this member gives to an ensemble
-   * without one; 0: it gives none.
+   * A random number that this process gives as its id to an ensemble without one. With 0, it gives
+   * none.
    */
   readonly freshId: bigint
 }

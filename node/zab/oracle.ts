@@ -11,7 +11,7 @@ import type { Core } from './core.ts'
 
 export class Oracle {
   readonly #core: Core
-  /** Token of the open question; -1: none. */
+  /** The token of the open question, or -1 if there is none. */
   #token = -1
 
   constructor(core: Core) {

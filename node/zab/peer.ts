@@ -45,16 +45,18 @@ import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
-/** What a member is, for transcripts, four-letter words, metrics and checkers. */
+/**
+ * A description of the member's state, for transcripts, four-letter words, metrics and checkers.
+ */
 export interface PeerDescription {
   readonly id: PeerId
   readonly role: Role
   readonly phase: 'stopped' | 'settling' | 'looking' | LeaderPhase | LearnerPhase
   readonly leader: PeerId | undefined
-  /** The leader before named this one, in a hand-over or a reconfiguration. */
+  /** True if the previous leader appointed this one, in a hand-over or a reconfiguration. */
   readonly isAppointed: boolean
   readonly isServing: boolean
-  /** The epoch of the established role; -1 before. */
+  /** The epoch of the established role, or -1 before it is established. */
   readonly epoch: number
   readonly acceptedEpoch: number
   readonly currentEpoch: number
@@ -65,13 +67,16 @@ export interface PeerDescription {
   readonly lastSeenConfig: Membership
   /** See `Members`. */
   readonly hasUnprovenVoters: boolean
-  /** Identity of the ensemble that the data belongs to; 0: none is known. */
+  /** The id of the ensemble that the data belongs to, or 0 if none is known. */
   readonly ensembleId: bigint
-  /** The log has lost acknowledged transactions, and no leader has sent them again yet. */
+  /** True if the log has lost acknowledged transactions, and no leader has sent them again yet. */
   readonly hasHole: boolean
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly question: AdminQuestion | undefined
-  /** This member serves, and so does a second ensemble: what the administrator can do. */
+  /**
+   * Set if this member and a second ensemble both serve. The text tells the administrator what to
+   * do.
+   */
   readonly split: string | undefined
   /** See `OwnDisk`. */
   readonly isChosen: boolean
@@ -94,7 +99,7 @@ export interface LearnerDescription {
 /** The next leader, if it is named without an election. */
 interface Appointment {
   readonly next: PeerId
-  /** This member has named it, so the news must first travel there. */
+  /** True if this member has named the leader, so that the news must first reach it. */
   readonly isOwn: boolean
 }
 
@@ -109,7 +114,7 @@ export class Peer {
    * election begins, so this member need not wait until the sender repeats it.
    */
   #waiting = new Map<PeerId, Notification>()
-  /** Votes of the half tick before. */
+  /** The votes from the previous half tick. */
   #formerlyWaiting = new Map<PeerId, Notification>()
   #active: Election | Leader | Learner | undefined = undefined
   #splitWatch: SplitWatch | undefined = undefined
@@ -117,13 +122,13 @@ export class Peer {
   #generation = 0
   #isSettling = false
   #isStarted = false
-  /** The role that has just ended was that of an observer. */
+  /** True if the role that has just ended was that of an observer. */
   #wasObserving = false
   #appointment: Appointment | undefined = undefined
   /** A recovery that is carried out once the role has ended. */
   #order: (RecoveryOrder & Situation) | undefined = undefined
   #isRecovering = false
-  /** The recorded commits include a transaction of the role's epoch. */
+  /** True if the recorded commits include a transaction of the role's epoch. */
   #isEpochNoted = false
 
   /** `readTree` tells what the tree holds after the effects of earlier steps. */
@@ -148,7 +153,7 @@ export class Peer {
     return this.#active instanceof Leader && this.#active.phase === 'established'
   }
 
-  /** Whether this member leads a voter that knows no hand-over. */
+  /** Whether this member leads a voter that doesn't support hand-overs. */
   get hasApacheFollower(): boolean {
     if (!(this.#active instanceof Leader)) return false
     return [...this.#active.learners].some(
@@ -161,13 +166,19 @@ export class Peer {
     return isQuorumOfAll(this.#core.members.rules, has)
   }
 
-  /** For a leader that begins to serve: a recovery may have dropped what the sessions rely on. */
+  /**
+   * Whether a new leader must end all sessions, because a recovery may have dropped writes that
+   * they rely on.
+   */
   get mustEndSessions(): boolean {
     const { disk, history } = this.#core
     return mustEndSessions({ terms: history.terms, recovery: disk.recovery })
   }
 
-  /** Why this member takes no `recover` with these voters; undefined: it does. */
+  /**
+   * Returns why this member would refuse `recover` with these voters, or undefined if it would
+   * accept.
+   */
   recoveryRefusal(voters: readonly PeerId[] | undefined): string | undefined {
     const { contacts, history, me, members } = this.#core
     if (history.last < 0n) return `member ${me} has no database`
@@ -295,8 +306,9 @@ export class Peer {
   }
 
   /**
-   * A connection begins with the present vote. Apache repeats the last one, which may be older than
-   * writes of this member. A peer with an emptied disk would then take that vote for the best.
+   * Starts a new election connection with the current vote. Apache repeats the last one, which may
+   * be older than writes of this member. A peer with an emptied disk would then take that vote for
+   * the best.
    */
   #onPeerUp(peer: PeerId): void {
     this.#core.contacts.onPeerUp(peer)
@@ -305,7 +317,7 @@ export class Peer {
     else if (this.#active !== undefined) this.#answer(peer)
   }
 
-  /** The oracle's verdict holds for this step only: the next decision asks again. */
+  /** Applies the oracle's verdict, which holds for this step only. The next decision asks again. */
   #onVerdict(verdict: Extract<Input, { on: 'oracle' }>): void {
     const { me, members } = this.#core
     if (verdict.mayLeadAlone) members.standAlone(me)
@@ -383,7 +395,10 @@ export class Peer {
     }
   }
 
-  /** An address in one of the two configurations is wrong. The two ignore each other's votes. */
+  /**
+   * Handles a member of another ensemble, which means that an address in one of the two
+   * configurations is wrong. The two ignore each other's votes.
+   */
   #onForeignMember(from: PeerId, { ensembleId, state }: Notification): void {
     const { disk, survey } = this.#core
     const reason = foreignMemberText(from, ensembleId, disk.ensembleId)
@@ -397,7 +412,10 @@ export class Peer {
     if (isAsked && !(this.#active instanceof Election)) this.#answer(from)
   }
 
-  /** Only a person overturns a leader with a quorum. Before that, a late report may. */
+  /**
+   * Reconsiders the election after a late disk report. Once a leader has a quorum, only an
+   * administrator can overturn it.
+   */
   #reconsider(from: PeerId, notification: Notification): void {
     const { disk } = notification
     const active = this.#active
@@ -438,7 +456,10 @@ export class Peer {
     })
   }
 
-  /** Read this before leaving the role: afterwards, a leader no longer knows that it led. */
+  /**
+   * Captures what a recovery needs to know. Call it before leaving the role, because afterwards a
+   * leader no longer knows that it led.
+   */
   #situation(): Situation {
     const { contacts, survey } = this.#core
     const isCutOff = this.#active instanceof Election && contacts.isCutOff
@@ -446,8 +467,8 @@ export class Peer {
   }
 
   /**
-   * The epochs come first: a crash after any step leaves a disk that the order can be repeated on.
-   * The next `settle` waits for the steps, and reads their result.
+   * Carries out a recovery. The epochs are written first, so that the recovery can be repeated
+   * after a crash at any step. The next `settle` waits for the steps, and reads their result.
    */
   #recover(order: RecoveryOrder & Situation): void {
     const { disk, history, members, survey } = this.#core
@@ -503,7 +524,7 @@ export class Peer {
     this.#core.voting.resetVote(this.#core.ownVote())
   }
 
-  /** An election is decided, or this leader was appointed. */
+  /** Begins a role, after an election was decided or a leader was appointed. */
   #begin(decision: Decision, appointment?: Appointment): void {
     const { me } = this.#core
     const leader = Number(decision.leader)

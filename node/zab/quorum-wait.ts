@@ -24,12 +24,12 @@ export class QuorumWait {
     return halfTicks >= this.#halfTicks
   }
 
-  /** The wait ended once more without a quorum. */
+  /** Records that the wait has ended without a quorum once more. */
   backOff(): void {
     this.#halfTicks = Math.min(this.#halfTicks * 2, this.#mostHalfTicks)
   }
 
-  /** An ensemble is established. */
+  /** Resets the wait, because an ensemble has been established. */
   reset(): void {
     this.#halfTicks = this.#firstHalfTicks
   }

@@ -2,9 +2,9 @@
 import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 
-/** What one configuration demands. */
+/** The quorum rule of one configuration. */
 export interface QuorumRule {
-  /** Ascending. */
+  /** The voters, sorted by id. */
   readonly voters: readonly PeerId[]
   readonly weights: ReadonlyMap<PeerId, number>
   /** Whether groups decide; otherwise a majority does. */
@@ -46,7 +46,10 @@ export function withoutOther(rule: QuorumRule, id: PeerId): QuorumRule {
   return isPair ? { ...rule, voters: [id] } : rule
 }
 
-/** Strict majority of the weight in a strict majority of the groups whose weight is above 0. */
+/**
+ * Whether the members have a strict majority of the weight in a strict majority of the groups whose
+ * weight is above 0.
+ */
 function isHierarchicalQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolean {
   let won = 0
   for (const group of rule.groups) {
@@ -62,7 +65,10 @@ function isHierarchicalQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): b
   return won * 2 > rule.groups.length
 }
 
-/** In every rule that counts: the committed one and, while a reconfig is open, the proposed one. */
+/**
+ * Whether the members are a quorum under every rule that counts: the committed one and, while a
+ * reconfig is open, the proposed one.
+ */
 export function isQuorumOfAll(rules: readonly QuorumRule[], has: (id: PeerId) => boolean): boolean {
   for (const rule of rules) if (!isQuorum(rule, has)) return false
   return rules.length > 0

@@ -11,13 +11,13 @@ import { TXN_TYPE_OFFSET } from './members.ts'
 
 const CLOSE_SESSION_BYTE: number = OpCode.closeSession & 0xff
 
-/** The link of an observer; undefined: this member itself. */
+/** The link of an observer, or undefined for this member itself. */
 export type Route = LinkId | undefined
 
 export class SessionRoutes {
   readonly #routes = new Map<SessionId, Route>()
 
-  /** A client begins or continues the session through this route. */
+  /** Records that a client has begun or resumed the session through this route. */
   attached(session: SessionId, route: Route): void {
     this.#routes.set(session, route)
   }

@@ -11,7 +11,10 @@ import type { Step } from './effects.ts'
 import { type History, isSuccessor } from './history.ts'
 import type { Entry } from './inputs.ts'
 
-/** `reset`: an empty DIFF of an empty leader, for a member that discards what it had. */
+/**
+ * How a synchronisation starts. `reset` is an empty DIFF from an empty leader, for a member that
+ * discards its data.
+ */
 export type SyncKind = 'diff' | 'trunc' | 'snap' | 'reset'
 
 export class SyncBuffer {
@@ -39,7 +42,7 @@ export class SyncBuffer {
     return this.#entries.filter(({ zxid }) => zxid > this.#committed).map(({ zxid }) => zxid)
   }
 
-  /** Returns what is wrong with the packet, if anything. */
+  /** Collects a packet, and returns what is wrong with it, if anything. */
   take(packet: QuorumPacket): string | undefined {
     switch (packet.type) {
       case PacketType.proposal:
@@ -57,7 +60,7 @@ export class SyncBuffer {
     }
   }
 
-  /** Returns false when `zxid` lies beyond `last`. */
+  /** Records a commit. Returns false if `zxid` is beyond `last`. */
   commit(zxid: Zxid, last: Zxid): boolean {
     if (zxid > last) return false
     if (zxid > this.#committed) this.#committed = zxid

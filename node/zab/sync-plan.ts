@@ -1,4 +1,4 @@
-/** DIFF, TRUNC or SNAP (quorum.md "DIFF, TRUNC or SNAP"): one pure function. */
+/** Chooses between DIFF, TRUNC and SNAP (quorum.md "DIFF, TRUNC or SNAP"), as one pure function. */
 import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
 import type { History } from './history.ts'
 
@@ -7,7 +7,7 @@ export type SyncPlan =
   | { readonly kind: 'diff'; readonly zxid: Zxid; readonly from: number }
   /** The learner truncates its log after `zxid`, then continues as with DIFF. */
   | { readonly kind: 'trunc'; readonly zxid: Zxid; readonly from: number }
-  /** The whole tree, then everything after the zxid of the tree. */
+  /** The learner gets the whole tree, and then everything after the tree's zxid. */
   | { readonly kind: 'snap' }
 
 /**

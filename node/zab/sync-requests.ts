@@ -33,7 +33,10 @@ export class SyncRequests {
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #noted: (ping: QuorumPacket) => QuorumPacket
   readonly #open: OpenSync[] = []
-  /** Oldest first; each waits for a later commit. */
+  /**
+   * The syncs of Apache's learners, oldest first. Each waits for a later commit than the one
+   * before.
+   */
   readonly #plain: PlainSync[] = []
   /** Latest round of pings sent, and latest round that a quorum has answered. */
   #round = 0
@@ -50,7 +53,7 @@ export class SyncRequests {
     this.#handles = handles
   }
 
-  /** A sync arrives; everything up to `lastProposed` was proposed before it. */
+  /** Adds a sync. Everything up to `lastProposed` was proposed before it. */
   add(token: number, link: LinkId | undefined, lastProposed: Zxid): void {
     if (link !== undefined && this.#isApaches(link)) {
       const { last, delivered } = this.#core.history
@@ -77,7 +80,7 @@ export class SyncRequests {
     }
   }
 
-  /** A learner has answered a ping. */
+  /** Called when a learner has answered a ping. */
   onPingAnswer(lastProposed: Zxid): void {
     if (this.#round !== this.#confirmed) this.#confirm(lastProposed)
   }
@@ -98,7 +101,7 @@ export class SyncRequests {
     if (count > 0) this.#open.splice(0, count)
   }
 
-  /** PING to every learner that gets live traffic. */
+  /** Sends a PING to every learner that gets live traffic. */
   ping(lastProposed: Zxid): void {
     const to: LinkId[] = []
     for (const handle of this.#handles.values()) {

@@ -16,11 +16,12 @@ export interface Decision extends Vote {
    * member.
    */
   readonly isEstablished: boolean
-  /** Identity of the leader's ensemble; 0: unknown. */
+  /** The id of the leader's ensemble, or 0 if it is unknown. */
   readonly ensembleId: bigint
 }
 
 /**
- * quorum.md "Activating a configuration": the vote for an appointed leader is outside every round.
+ * The round of the vote for an appointed leader, which belongs to no election (quorum.md
+ * "Activating a configuration").
  */
 export const APPOINTED_ROUND = -1n

@@ -12,7 +12,7 @@ export class Voting {
   #isStopping = false
   #epochFloor = 0
 
-  /** Apache's "logical clock". */
+  /** The election round, which Apache calls the logical clock. */
   get round(): bigint {
     return this.#round
   }
@@ -27,7 +27,10 @@ export class Voting {
     return this.#elected
   }
 
-  /** This member gave up the leadership, but stands again if no other leader is found. */
+  /**
+   * Whether this member has given up the leadership. It becomes a candidate again if no other
+   * leader is found.
+   */
   get isResigned(): boolean {
     return this.#isResigned && !this.#isStopping
   }
@@ -46,13 +49,16 @@ export class Voting {
     this.#round += 1n
   }
 
-  /** Another member is in a later round. */
+  /** Moves to the later round that another member is in. */
   catchUp(round: bigint): void {
     invariant(round > this.#round, 'a member catches up with later rounds only')
     this.#round = round
   }
 
-  /** An established ensemble remembers the round of its election, which may be an earlier one. */
+  /**
+   * Adopts the round in which an established ensemble elected its leader, which may be an earlier
+   * one.
+   */
   join(round: bigint): void {
     this.#round = round
   }
@@ -68,7 +74,7 @@ export class Voting {
     if (!isEstablished) this.#elected = this.#vote
   }
 
-  /** From now on the vote names the epoch of the leader, and no longer that of its history. */
+  /** Makes the vote name the leader's epoch from now on, instead of that of its history. */
   establish(epoch: number): void {
     this.#vote = { ...this.#vote, peerEpoch: BigInt(epoch) }
   }
@@ -77,7 +83,9 @@ export class Voting {
     this.#isResigned = true
   }
 
-  /** The process is about to exit. It still votes for others, but never again for itself. */
+  /**
+   * Notes that the process is about to exit. It still votes for others, but never again for itself.
+   */
   prepareToStop(): void {
     this.#isStopping = true
   }
@@ -87,8 +95,8 @@ export class Voting {
   }
 
   /**
-   * This leader ends its epoch because a voter has accepted `epoch`. The next one admits the voter,
-   * even if the voter connects too late to report its epoch again.
+   * Notes that this leader ends its epoch because a voter has accepted `epoch`. The next one admits
+   * the voter, even if the voter connects too late to report its epoch again.
    */
   skipEpoch(epoch: number): void {
     this.#epochFloor = epoch

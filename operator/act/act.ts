@@ -35,7 +35,7 @@ export interface ActPorts {
   readonly pki: Pki
 }
 
-/** The step could not be carried out. The next reconciliation decides again. */
+/** Thrown if a step can't be carried out. The next reconciliation decides again. */
 export class StepError extends Error {
   readonly reason: string
 
@@ -46,7 +46,7 @@ export class StepError extends Error {
   }
 }
 
-/** Rejects with KubeError or StepError. */
+/** Carries out a step. Rejects with KubeError or StepError. */
 export async function act(ports: ActPorts, step: Step, cluster: SecretOwner): Promise<void> {
   if (!isChange(step)) return
   await carryOut(ports, step, cluster)
@@ -143,7 +143,7 @@ function growClaim(
   return kube.patch({ ...KINDS.claim, namespace, name }, patch, { uid })
 }
 
-/** An object that is already gone counts as removed. */
+/** Deletes an object. It isn't an error if the object is already gone. */
 function remove(
   kube: KubeApi,
   key: ObjectKey,
@@ -154,9 +154,9 @@ function remove(
 }
 
 /**
- * First records the restart on the claims: if a file system has not grown after this restart,
- * another restart does not help. The record holds the pod's uid, so it counts only once that pod
- * is gone, even if the operator crashes in between.
+ * Restarts a pod. It first records the restart on the claims, because if a file system has not
+ * grown after this restart, another restart does not help. The record holds the pod's uid, so it
+ * counts only once that pod is gone, even if the operator crashes in between.
  */
 async function restart(
   { kube }: ActPorts,
@@ -174,8 +174,9 @@ async function restart(
 }
 
 /**
- * Restarts and drains share one budget, so they never stop two voters together. Without the
- * permission to evict, or with a second budget for the pod, only the gate protects the quorum.
+ * Evicts a pod. Restarts and node drains then share one disruption budget, so they never stop two
+ * voters together. Without the permission to evict, or with a second budget for the pod, only the
+ * gate protects the quorum.
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {
@@ -226,7 +227,10 @@ async function recover(
   if (refusal !== undefined) throw new StepError('RecoverRefused', `${member.name}: ${refusal}`)
 }
 
-/** Keeps the password of an earlier cluster's Secret, because running members know it. */
+/**
+ * Creates the operator's credentials. It keeps the password in an earlier cluster's Secret, because
+ * running members know it.
+ */
 async function createCredentials(
   ports: ActPorts,
   cluster: SecretOwner,
@@ -244,7 +248,7 @@ function secretKey({ name, namespace }: ObjectMeta): ObjectKey {
   return { ...KINDS.secret, namespace, name: names.secret(name) }
 }
 
-/** The operator's own. Rejects with StepError if its Secret has none. */
+/** Reads the operator's own credentials. Rejects with StepError if its Secret has none. */
 export async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Credentials> {
   const key = secretKey(cluster)
   const found = readCredentials(await kube.get(key))

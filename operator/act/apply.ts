@@ -9,7 +9,7 @@ import { littleMemory } from '../desired/memory-limits.ts'
 import type { Step } from '../plan/steps.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 
-/** A refused object does not hold up the others. The first refusal is thrown at the end. */
+/** Applies all objects, even if some are refused. The first refusal is thrown at the end. */
 export async function applyAll(
   kube: KubeApi,
   { objects, edited = [], generations }: Omit<Extract<Step, { step: 'apply' }>, 'step' | 'message'>,
@@ -86,8 +86,8 @@ async function count(kube: KubeApi, object: Manifest): Promise<void> {
 }
 
 /**
- * Without `spec.observers.replicas`, an autoscaler owns the number. This keeps the present number:
- * otherwise the API server would fill in its default and remove observers at once.
+ * Keeps a pool's current number of replicas, which an autoscaler owns if `spec.observers.replicas`
+ * isn't set. Otherwise the API server would fill in its default and remove observers at once.
  */
 async function keepReplicas(kube: KubeApi, pool: Manifest): Promise<void> {
   if (numberAt(pool, 'spec', 'replicas') !== undefined) return

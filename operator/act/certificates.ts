@@ -20,7 +20,10 @@ interface Ports {
   readonly pki: Pki
 }
 
-/** Rejects with a conflict if the Secret or the CA has changed since the step was planned. */
+/**
+ * Writes the Secrets. Rejects with a conflict if the Secret or the CA has changed since the step
+ * was planned.
+ */
 export async function writeCertificates(
   ports: Ports,
   { secret: { name, resourceVersion }, annotations, create, trusted }: CertificateChange,
@@ -50,7 +53,10 @@ export async function writeCertificates(
   })
 }
 
-/** The CA lacks the label of the cluster, so that `guardPods` refuses to mount it into a pod. */
+/**
+ * The labels of a Secret. The CA doesn't get the cluster's label, so that `guardPods` refuses to
+ * mount it into a pod.
+ */
 function labelsOf(secret: string, { name }: ObjectMeta): Labels {
   const { [Label.cluster]: _cluster, ...others } = commonLabels(name)
   return secret === names.managedCa(name) ? others : commonLabels(name)

@@ -20,7 +20,7 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
 const USER = 'super'
 const ALPHABET = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789'
-/** More than 190 bits. */
+/** The length of the password, which gives more than 190 bits. */
 const PASSWORD_LENGTH = 33
 
 export function newPassword(random: Random): string {
@@ -51,7 +51,7 @@ export function credentialsManifest(cluster: SecretOwner, password: string, hash
   }
 }
 
-/** Undefined if there is no Secret, or if it holds no digest. */
+/** Reads the credentials. Returns undefined if there is no Secret, or if it holds no digest. */
 export function readCredentials(secret: LiveObject | undefined): Credentials | undefined {
   const digest = textAt(secret, 'data', 'digest')
   return digest === undefined ? undefined : { digest: textOfBase64(digest) }

@@ -4,7 +4,10 @@ import type { ObjectMeta } from '../api/objects.ts'
 import type { PodShed } from '../plan/steps.ts'
 import { type ActPorts, credentialsOf } from './act.ts'
 
-/** A refusal becomes an event. The planner ends rounds that have no effect. */
+/**
+ * Makes members close connections. A refusal becomes an event, and the planner ends rounds that
+ * have no effect.
+ */
 export async function shedClients(
   { kube, ensemble }: ActPorts,
   sheds: readonly PodShed[],

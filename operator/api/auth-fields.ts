@@ -9,14 +9,17 @@ import {
   type ValidationRule,
 } from './schema.ts'
 
-/** How a pod uses `spec.auth`: for clients only, or at a stage to passwords between members. */
+/**
+ * How a pod uses `spec.auth`, either for clients only or at one of the stages towards passwords
+ * between members.
+ */
 export const AUTH_STAGES = ['clients', 'accepted', 'spoken', 'required'] as const
 
 export type AuthStage = (typeof AUTH_STAGES)[number]
 
 const LABEL = '[a-z0-9]([-a-z0-9]*[a-z0-9])?'
 
-/** Without `/`, which only the operator puts into the names of tenants. */
+/** A user name. It can't contain `/`, which the operator reserves for the names of tenants. */
 export const USER_NAME = {
   kind: 'string',
   maxLength: 63,
@@ -29,7 +32,7 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
   pattern: '^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$',
   rules: [
     {
-      // The last two names would be taken for the quota of the parent.
+      // The last two names would be mistaken for the quota znodes of the parent.
       rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')",
       message:
         'expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats',
@@ -234,7 +237,10 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
   },
 }
 
-/** A rule for the parent of a field, so that it also sees the field appear and disappear. */
+/**
+ * A rule that forbids changing a field. It belongs on the field's parent, so that it also sees the
+ * field appear and disappear.
+ */
 export function unchanged(name: string): ValidationRule {
   const [now, before] = [`self.${name}`, `oldSelf.${name}`]
   return {
@@ -245,7 +251,7 @@ export function unchanged(name: string): ValidationRule {
 
 const READY = ".status.conditions[?(@.type=='Ready')]"
 
-/** The columns of both kinds, around their own. */
+/** Adds the columns that both kinds share around a kind's own columns. */
 export function columnsAround(...own: Resource['columns']): Resource['columns'] {
   return [
     column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),

@@ -8,13 +8,16 @@ import {
   type ValidationRule,
 } from './schema.ts'
 
-/** No part is `..`, and none begins like an option. */
+/** A relative path in which no part is `..` or begins like an option. */
 const RELATIVE_PATH = '^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$'
 const ZXID = '0x[0-9a-fA-F]{1,16}'
 const TIME =
   '[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})'
 
-/** A rule instead of a pattern, which the API server would show as its message. */
+/**
+ * A text field that is checked by a rule instead of a pattern, because the API server would show a
+ * pattern as its message.
+ */
 function text(maxLength: number, pattern: string, expected: string, description: string) {
   const rules = [{ rule: `self.matches('${pattern}')`, message: `expected ${expected}` }]
   return { kind: 'string', maxLength, description, rules } as const
@@ -257,7 +260,7 @@ export const RESTORE: Field = {
   ],
 }
 
-/** For the whole spec. */
+/** The rules for restores, which apply to the whole spec. */
 export const RESTORE_RULES: readonly ValidationRule[] = [
   {
     rule: '!has(self.restore) || has(self.restore.source) || has(self.backup)',
@@ -273,7 +276,7 @@ export function timeField(description: string): Field {
   return { kind: 'string', format: 'date-time', description }
 }
 
-/** Of a state in an archive. */
+/** The fields that describe a state in an archive. */
 export const STATE_FIELDS: Readonly<Record<string, Field>> = {
   timeline: {
     kind: 'string',

@@ -1,6 +1,6 @@
 import type { Labels } from './manifest.ts'
 
-/** What a claim or its template says beside the size. */
+/** The settings of a claim or its template, apart from the size. */
 export interface ClaimSettings {
   readonly storageClassName: string | undefined
   readonly annotations: Labels | undefined

@@ -16,7 +16,10 @@ export interface JsonObject {
   readonly [key: string]: Json
 }
 
-/** A rule instead of a pattern, which the API server would show as its message. */
+/**
+ * Checks a size with a rule instead of a pattern, because the API server would show a pattern as
+ * its message.
+ */
 const SIZE_RULE: ValidationRule = {
   rule: "self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')",
   message: 'expected a size such as 8Gi or 500M; units have no B',
@@ -80,7 +83,7 @@ export function renderCrd(resource: Resource): JsonObject {
 }
 
 /**
- * The status until the operator writes one. Helm 4 and Flux take an object without
+ * The status until the operator writes one. Helm 4 and Flux would treat an object without
  * `observedGeneration` as ready. The rules for a new object still see no status.
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
@@ -101,12 +104,15 @@ function root(resource: Resource): JsonObject {
   }
 }
 
-/** The API server drops an empty list, and Argo CD would then show a difference for ever. */
+/**
+ * Renders the rules, and omits an empty list. The API server would drop it, and Argo CD would then
+ * show a difference forever.
+ */
 function validations(rules: readonly ValidationRule[]): JsonObject {
   return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules.map(rule => ({ ...rule })) }
 }
 
-/** A structural schema. */
+/** Converts a schema to a structural OpenAPI schema. */
 export function openApi(schema: Schema): JsonObject {
   const { description } = schema
   const rules = [...(schema.kind === 'quantity' ? [SIZE_RULE] : []), ...(schema.rules ?? [])]

@@ -7,10 +7,16 @@ import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'
 import type { Manifest, ObjectKey } from './manifest.ts'
 
 const NAME = `${GROUP}/cluster`
-/** Absent: the cluster is in the namespace of the object. */
+/**
+ * The label with the cluster's namespace. Without it, the cluster must be in the same namespace as
+ * the object.
+ */
 const NAMESPACE = `${GROUP}/cluster-namespace`
 
-/** The labels that would admit `cluster`, for a message. Undefined if the object has them. */
+/**
+ * Describes the labels that would admit `cluster`. Returns undefined if the object already has
+ * them.
+ */
 export function missingGuardLabels(
   { namespace, labels = {} }: Pick<Manifest['metadata'], 'namespace' | 'labels'>,
   cluster: Pick<ObjectKey, 'namespace' | 'name'>,

@@ -1,6 +1,6 @@
 /**
- * The stages to Kerberos between members (docs/servers/sasl.md). Members of adjacent stages
- * understand each other, others do not.
+ * The stages of switching to Kerberos between members (docs/servers/sasl.md). Members of adjacent
+ * stages understand each other, others do not.
  */
 export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 
@@ -8,7 +8,7 @@ export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 export interface KerberosSetup {
   readonly secretName: string
   readonly krb5Conf: string
-  /** Undefined: only clients use it. */
+  /** Kerberos between members, or undefined if only clients use it. */
   readonly members:
     | { readonly stage: (typeof KERBEROS_STAGES)[number]; readonly principal: string }
     | undefined

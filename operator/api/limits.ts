@@ -9,7 +9,7 @@ export const POOL_IDS = 20
 export const POOL_FIRST_ID = 20
 export const POOLS_MAX = 11
 
-/** Session ids that begin with the byte 255 mark znodes with a time to live. */
+/** The highest member id, because session ids that begin with the byte 255 mark TTL znodes. */
 export const ID_MAX = 254
 
 /** The longest name of a cluster, as of any StatefulSet: `<name>-<hash>` must fit into a label. */
@@ -63,7 +63,7 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
 /** Prefix of variables that only the operator sets. `POD_NAME` is another one. */
 export const OWN_VARIABLES = 'ZK_POD_'
 
-/** Volumes of every member. Others exist only with a log volume or TLS. */
+/** The volumes that every member has. Further ones exist only with a log volume or TLS. */
 export const OWN_VOLUMES: readonly string[] = ['data', 'config', 'ensemble']
 
 /** Name of the member's container in its pod. */

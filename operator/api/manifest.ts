@@ -36,7 +36,7 @@ export interface ObjectKey {
   readonly name: string
 }
 
-/** Exactly this object, and no later one with its name. */
+/** A reference to exactly this object, which doesn't match a later one with the same name. */
 export interface ObjectRef extends ObjectKey {
   readonly uid: string
 }
@@ -54,7 +54,7 @@ export function keyOf(manifest: Manifest): ObjectKey {
   return { apiVersion, kind, namespace: metadata.namespace, name: metadata.name }
 }
 
-/** `StatefulSet/zk`, which is unique within a cluster. */
+/** Returns a key such as `StatefulSet/zk`, which is unique within a cluster. */
 export function shortKey({ kind, name }: Pick<ObjectKey, 'kind' | 'name'>): string {
   return `${kind}/${name}`
 }

@@ -17,7 +17,7 @@ export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
   })
 }
 
-/** CEL that is true if the field is absent or valid. */
+/** Returns a CEL expression that is true if the field is absent or valid. */
 function holdsIn(root: string, names: readonly string[], { holds }: NewValueRule): string {
   const pathTo = (depth: number): string => [root, ...names.slice(0, depth)].join('.')
   const absent = names.map((_, index) => `!has(${pathTo(index + 1)}) || `)

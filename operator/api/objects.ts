@@ -22,7 +22,7 @@ export interface ZkCluster {
   readonly meta: ObjectMeta
   readonly spec: ZkClusterSpec
   readonly status: ZkClusterStatus
-  /** Id of the first voter, as observed; absent: 1. */
+  /** The id of the first voter, as observed. If it is absent, the id is 1. */
   readonly firstId?: number
 }
 

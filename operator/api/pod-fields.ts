@@ -56,7 +56,10 @@ export const PROBES: Field = {
   },
 }
 
-/** Meets the restricted level of Pod Security, and lets the member write to its volumes. */
+/**
+ * The default security context, which meets the restricted level of Pod Security and lets the
+ * member write to its volumes.
+ */
 export const POD_SECURITY = {
   runAsNonRoot: true,
   runAsUser: 1000,
@@ -77,7 +80,10 @@ const NAME: Field = {
   description: 'The name, which must be unique within this list.',
 }
 
-/** Every name may occur once. Kubernetes refuses a duplicate without saying which list it is in. */
+/**
+ * A rule that each name occurs only once. Kubernetes refuses a duplicate without saying which list
+ * it is in.
+ */
 function onceEach(key: string, what: string): NewValueRule {
   return {
     holds: of => `${of}.all(a, ${of}.exists_one(b, b.${key} == a.${key}))`,
@@ -86,9 +92,9 @@ function onceEach(key: string, what: string): NewValueRule {
 }
 
 /**
- * Entries without a key never worked, and another rule refuses them. These rules ignore
- * such entries in existing objects: an evaluation error would prevent the operator from
- * writing the status.
+ * Makes rules skip entries without a key. Entries without a key never worked, and another rule
+ * refuses them. These rules ignore such entries in existing objects: an evaluation error would
+ * prevent the operator from writing the status.
  */
 function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
   return newValueRules.map(({ holds, message }) => ({

@@ -16,7 +16,7 @@ const FACTORS: Readonly<Record<string, number>> = {
   Ei: 2 ** 60,
 }
 
-/** Bytes of `8Gi`; undefined: the text is not a quantity. */
+/** Converts a quantity such as `8Gi` to bytes. Returns undefined for any other text. */
 export function parseQuantity(text: string | undefined): number | undefined {
   const match = /^(\d+(?:\.\d+)?)(m|[kMGTPE]|[KMGTPE]i)?$/.exec(text ?? '')
   if (match === null) return undefined
@@ -38,7 +38,7 @@ export function printQuantity(bytes: number): string {
 
 const UNITS: readonly string[] = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei']
 
-/** For messages: `1536Mi` becomes `1.5Gi`, rounded down. */
+/** Formats a size for messages, rounded down, so that `1536Mi` becomes `1.5Gi`. */
 export function inBinaryUnits(bytes: number): string {
   let value = bytes
   let unit = 0

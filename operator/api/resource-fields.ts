@@ -2,8 +2,8 @@
 import type { Field, ForeignSchema } from './schema.ts'
 
 /**
- * Checked by the CRD. Otherwise Kubernetes would refuse a bad value much later, when a StatefulSet
- * is applied, without naming the field or the value.
+ * The schema of resources, which the CRD checks itself. Otherwise Kubernetes would refuse a bad
+ * value much later, when a StatefulSet is applied, without naming the field or the value.
  */
 export const RESOURCES: ForeignSchema = {
   kind: 'foreign',
@@ -33,7 +33,10 @@ export const RESOURCES: ForeignSchema = {
   },
 }
 
-/** For Kubernetes, 0 means no limit. Text that is no quantity breaks another rule. */
+/**
+ * A field with a minimum for memory. It allows 0, which means no limit for Kubernetes, and leaves
+ * invalid quantities to another rule.
+ */
 function memoryFrom(leastMi: number, description: string): Field {
   const holds = (of: string): string => {
     const memory = `${of}.memory`
@@ -57,7 +60,7 @@ export const MEMBER_RESOURCES: Field = {
   fields: {
     ...RESOURCES.fields,
     requests: memoryFrom(1, 'The resources that Kubernetes reserves for the container.'),
-    // Container runtimes start no container with less.
+    // Container runtimes can't start a container with less memory.
     limits: memoryFrom(4, 'The maximum resources that the container may use.'),
   },
   description: 'Resource requests and limits for each member.',

@@ -19,7 +19,9 @@ export interface ValidationRule {
  * part of it changes.
  */
 export interface NewValueRule {
-  /** CEL that is true for a valid value; `of` is an expression for the value. */
+  /**
+   * Returns a CEL expression that is true for a valid value. `of` is an expression for that value.
+   */
   readonly holds: (of: string) => string
   readonly message: string
 }
@@ -30,7 +32,7 @@ interface Common {
   /** Marks a status field that only the operator reads. The reference leaves it out. */
   readonly isInternal?: boolean
   readonly rules?: readonly ValidationRule[]
-  /** Only for fields whose parents are all objects. */
+  /** Rules for new values only. They work only if all parents of the field are objects. */
   readonly newValueRules?: readonly NewValueRule[]
 }
 
@@ -57,7 +59,7 @@ interface IntegerSchema extends Common {
   readonly default?: number
 }
 
-/** A whole number from `minimum` to `maximum`, as the beginning of a field. */
+/** The start of a field's declaration, for a whole number from `minimum` to `maximum`. */
 export function integer(
   minimum: number,
   maximum: number = Number.MAX_SAFE_INTEGER,
@@ -108,19 +110,22 @@ export interface ListSchema extends Common {
 /** A map from names to quantities, as Kubernetes accepts them: `500m`, `2Gi`, `0.5`, 2. */
 interface QuantitiesSchema extends Common {
   readonly kind: 'quantities'
-  /** Rules can read `memory`. Not inside lists, where the API server finds them too expensive. */
+  /**
+   * If true, rules can read `memory`. It can't be used inside lists, where the API server finds
+   * such rules too expensive.
+   */
   readonly hasMemoryField?: boolean
 }
 
 /** A Kubernetes type that is passed on unchanged. The API server checks it later. */
 export interface ForeignSchema extends Common {
   readonly kind: 'foreign'
-  /** For example `core/v1 Affinity`. */
+  /** The name of the Kubernetes type, for example `core/v1 Affinity`. */
   readonly type: string
   readonly default?: ForeignValue
   /** Fields that the CRD checks, because rules use them or a later refusal would not name them. */
   readonly fields?: Readonly<Record<string, Field>>
-  /** `fields` is complete: no other fields are allowed. */
+  /** If true, `fields` is complete, and no other fields are allowed. */
   readonly isWhole?: boolean
 }
 
@@ -150,7 +155,7 @@ interface PrinterColumn {
   readonly type: 'string' | 'integer' | 'date'
   readonly jsonPath: string
   readonly description: string
-  /** 1: shown only with `-o wide`. */
+  /** With priority 1, the column is shown only with `-o wide`. */
   readonly priority?: 1
 }
 

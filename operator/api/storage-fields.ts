@@ -2,7 +2,7 @@
 import { STORAGE_CLASS } from './fields.ts'
 import { OBJECT_NAME, type ObjectSchema, type ValidationRule } from './schema.ts'
 
-/** For volumes of a new cluster whose spec gives no size. */
+/** The default size for the volumes of a new cluster. */
 export const DEFAULT_SIZE = '8Gi'
 
 function volume(name: string, description: string): ObjectSchema {
@@ -41,8 +41,9 @@ function volume(name: string, description: string): ObjectSchema {
 }
 
 /**
- * Volumes never shrink. Their size is in the status; until then, the old spec counts. These rules
- * are at the root of the resource, because a rule sees only the field that it belongs to.
+ * The rules that keep volumes from shrinking. They compare with the size in the status, or with the
+ * old spec until the status has one. These rules are at the root of the resource, because a rule
+ * sees only the field that it belongs to.
  */
 export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).map(volume => {
   const size = (self: string): string => `${self}.spec.storage.${volume}.size`

@@ -8,8 +8,8 @@ export function formatTime(ms: number): string {
 const TIME = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.\d+)?(?:Z|([+-]\d\d):(\d\d))$/
 
 /**
- * Milliseconds since 1970; undefined: the text is not a timestamp. Fractions are cut off. kubectl
- * writes local time with an offset: `2026-11-25T15:05:59+01:00`.
+ * Parses a timestamp into milliseconds since 1970, or returns undefined if it is invalid. Fractions
+ * are cut off. kubectl writes local time with an offset: `2026-11-25T15:05:59+01:00`.
  */
 export function parseTime(text: string | undefined): number | undefined {
   const match = TIME.exec(text ?? '')

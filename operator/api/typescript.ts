@@ -9,7 +9,7 @@ const HEAD = `/**
 import type { JsonObject } from './crd.ts'
 `
 
-/** The whole file. */
+/** Renders the whole file. */
 export function renderTypes(resources: readonly Resource[]): string {
   const done = new Map<string, string>()
   for (const resource of resources) {
@@ -19,7 +19,10 @@ export function renderTypes(resources: readonly Resource[]): string {
   return [HEAD, ...done.values()].join('\n')
 }
 
-/** Inner objects first. Two objects of one name must be the same. */
+/**
+ * Renders an object's interface, after those of its inner objects. Two objects with the same name
+ * must be identical.
+ */
 function visit(schema: Schema, done: Map<string, string>): void {
   if (schema.kind === 'list') visit(schema.items, done)
   if (schema.kind !== 'object') return
@@ -71,7 +74,10 @@ function typeOf(schema: Schema): string {
   }
 }
 
-/** The rest is in docs/reference/custom-resources.md. */
+/**
+ * Returns the first sentence of a description. The full text is in
+ * docs/reference/custom-resources.md.
+ */
 function firstSentence(text: string): string {
   return /^.*?[.](?= [A-Z`$])/s.exec(text)?.[0] ?? text
 }

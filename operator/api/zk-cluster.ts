@@ -53,7 +53,7 @@ const SHORT_FORM_RULE: ValidationRule = {
     'characters; create a ZkObservers with a shorter name instead',
 }
 
-/** Pools have the same rules. */
+/** The rules for the name of a cluster, which also apply to pools. */
 export const NAME_RULES: readonly ValidationRule[] = [
   {
     rule: "!self.metadata.name.endsWith('-observers')",
@@ -76,8 +76,8 @@ const NUMBER_RULE: ValidationRule = {
 }
 
 /**
- * Limits a single change of a time, since members with old and new values must work together
- * during a rolling restart.
+ * Limits how much a timing setting may change at once, since members with old and new values must
+ * work together during a rolling restart.
  */
 const TIMING_RULE: ValidationRule = {
   rule: Object.entries(DEFAULT_TIMES)
@@ -93,7 +93,7 @@ const TIMING_RULE: ValidationRule = {
     'because old and new members must work together during the restart',
 }
 
-/** The operator's sessions authenticate with this scheme only. */
+/** Keeps the scheme digest allowed, because the operator's sessions authenticate only with it. */
 const SCHEMES_RULE: ValidationRule = {
   rule:
     "!('enforce.auth.schemes' in self) || " +
@@ -102,7 +102,7 @@ const SCHEMES_RULE: ValidationRule = {
     'config: enforce.auth.schemes must contain digest, with which the operator authenticates',
 }
 
-/** Many users may read ConfigMaps but not Secrets. */
+/** Refuses passwords in `spec.config`, because many users may read ConfigMaps but not Secrets. */
 const PASSWORD_RULE: NewValueRule = {
   holds: of => `!${of}.exists(key, key.lowerAscii().endsWith('password'))`,
   message:

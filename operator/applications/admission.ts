@@ -1,6 +1,6 @@
 /**
- * Which objects a cluster accepts. A tenant's names and paths follow from its namespace and from
- * the cluster's spec, so it cannot take over what another tenant has, or has left behind.
+ * Decides which objects a cluster accepts. A tenant's names and paths follow from its namespace and
+ * from the cluster's spec, so it cannot take over what another tenant has, or has left behind.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -11,13 +11,18 @@ import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
 import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts'
 
-/** With passwords of the greatest length, they still fit into a Secret. */
+/**
+ * The most users of a cluster. Even with passwords of the maximum length, they fit into one Secret.
+ */
 export const USERS_MAX = 500
 
 /** Why objects are refused, by uid. */
 export type Refusals = ReadonlyMap<string, Finding>
 
-/** Undefined for the cluster's own namespace, and for one that may not use the cluster. */
+/**
+ * Returns the tenant of a namespace. It is undefined for the cluster's own namespace, and for one
+ * that may not use the cluster.
+ */
 export function findTenant(
   { meta, spec }: ZkCluster,
   namespace: string,
@@ -28,7 +33,7 @@ export function findTenant(
   return tenant && { paths: [`/tenants/${namespace}`], ...tenant }
 }
 
-/** The subtrees of a namespace; undefined: it may not use the cluster. */
+/** The subtrees of a namespace, or undefined if it may not use the cluster. */
 function pathsOf(cluster: ZkCluster, namespace: string): readonly string[] | undefined {
   return namespace === cluster.meta.namespace ? [''] : findTenant(cluster, namespace)?.paths
 }
@@ -44,7 +49,10 @@ export function loginName(cluster: ZkCluster, { meta, spec }: ZkUser): string {
   return meta.namespace === cluster.meta.namespace ? name : `${meta.namespace}/${name}`
 }
 
-/** What both its own `paths` and its confined tenant allow. Undefined: the whole tree. */
+/**
+ * The subtrees that both the user's `paths` and its confined tenant allow. Undefined stands for the
+ * whole tree.
+ */
 export function allowedSubtrees(
   cluster: ZkCluster,
   { meta, spec }: ZkUser,
@@ -57,7 +65,10 @@ export function allowedSubtrees(
   return [...new Set(lists.flat())].filter(isInBoth)
 }
 
-/** Holders come first, so an older object that is admitted later takes nothing away from them. */
+/**
+ * Decides which objects are refused. Those that already hold a name or path come first, so an older
+ * object that is admitted later takes nothing away from them.
+ */
 function refusalsOf<T extends Application>(
   objects: readonly T[],
   holds: (object: T) => boolean,
@@ -73,7 +84,10 @@ function refusalsOf<T extends Application>(
   return refusals
 }
 
-/** `holders`: uids of the ZkUsers whose passwords the members have. */
+/**
+ * Decides which ZkUsers are refused. `holders` has the uids of those whose passwords the members
+ * already have.
+ */
 export function refusedUsers(
   cluster: ZkCluster,
   users: readonly ZkUser[],

@@ -1,4 +1,7 @@
-/** What `spec.auth` asks for besides pods: the Secret for members, and the ACL of the root. */
+/**
+ * Maintains what `spec.auth` needs apart from pods, which is the members' Secret and the ACL of the
+ * root.
+ */
 
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { reportNewPassword } from '../act/credentials.ts'
@@ -29,7 +32,10 @@ export interface AuthState {
   readonly nowMs: number
 }
 
-/** False if the Secret belongs to something else, or is being deleted with an earlier cluster. */
+/**
+ * Whether the operator may write the Secret. It may not if the Secret belongs to something else, or
+ * is being deleted with an earlier cluster.
+ */
 export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boolean {
   if (secret === undefined) return true
   const isManaged = secret.metadata.labels?.[Label.managedBy] === FIELD_MANAGER
@@ -60,11 +66,11 @@ export async function reconcileAuth(
     })
     written = await applyChanged(ports.kube, cluster, wanted, written)
   }
-  // Until a migration is finished, the way back must find the root as it was.
+  // Until a migration is finished, leave the root as it was, so that a rollback finds it unchanged.
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
   const wasClosed = mark(Annotation.rootClosed) === 'true'
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
-  // Recorded before the root is closed, so that it is opened again also after a crash.
+  // Record this before closing the root, so that it can be opened again even after a crash.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
   // Older pods belong to an earlier ZkCluster of this name.
@@ -83,7 +89,10 @@ export async function reconcileAuth(
   return isDone || typeof root === 'string'
 }
 
-/** If the given password is unusable, members keep the one that they have. */
+/**
+ * Returns the login that members use with each other. If the given password is unusable, they keep
+ * their current one.
+ */
 async function memberLogin(
   ports: PasswordPorts,
   { cluster: { meta, spec }, logins: { member } }: AuthState,
@@ -97,7 +106,10 @@ async function memberLogin(
   }
 }
 
-/** True when it is done, false if it must wait, or the leader's refusal. */
+/**
+ * Closes or opens the root. Returns true when that is done, false if it must wait, or the leader's
+ * refusal.
+ */
 async function setRoot(state: AuthState, closes: boolean): Promise<boolean | string> {
   const { spec } = state.cluster
   if (state.tree === undefined || (closes && isStarting(state))) return false

@@ -8,7 +8,10 @@ import { keyOf, readNode, type ZkNode } from './objects.ts'
 
 export const FINALIZER = 'zkcluster.dev/delete-data'
 
-/** After this time the object goes although data is left, so that its namespace can go too. */
+/**
+ * After this time, the object is released even if data is left, so that its namespace can be
+ * deleted.
+ */
 export const DELETION_MS = 300_000
 
 async function setFinalizer(kube: KubeApi, node: ZkNode, isWanted: boolean): Promise<void> {
@@ -32,7 +35,9 @@ export async function reconcileFinalizer(
   return now?.meta.uid === node.meta.uid && !now.meta.isDeleting ? now : undefined
 }
 
-/** Lets the object go. `problem` says why its data stays, although the spec asks otherwise. */
+/**
+ * Removes the finalizer. `problem` says why the data stays although the spec asks for its deletion.
+ */
 export async function release(kube: KubeApi, node: ZkNode, problem?: string): Promise<void> {
   if (!node.finalizers.includes(FINALIZER)) return
   if (problem !== undefined) {
@@ -46,7 +51,10 @@ export async function release(kube: KubeApi, node: ZkNode, problem?: string): Pr
 /** A call of `TreeSession.remove`, or why there is no session. */
 type Removal = (() => Promise<boolean>) | string
 
-/** For a ZkNode that is being deleted and holds its path. False if work is left. */
+/**
+ * Deletes the data of a ZkNode that is being deleted and holds its path. Returns false if work is
+ * left.
+ */
 export async function deleteData(
   kube: KubeApi,
   remove: Removal,

@@ -11,10 +11,10 @@ import { names } from '../desired/names.ts'
 import { type Logins, STATE_KEY, storedLogins } from '../observe/stored-logins.ts'
 import { secretData } from './passwords.ts'
 
-/** A section needs at least one user. No ZkUser can have this name. */
+/** A placeholder, because a JAAS section needs at least one user. No ZkUser can have this name. */
 const PLACEHOLDER = 'zkcluster:unused'
 
-/** The content of the Secret; new passwords if there is none. */
+/** Reads the content of the Secret, or generates new passwords if there is none. */
 export function readLogins(secret: unknown, random: Random): Logins {
   const stored = storedLogins(secret)
   if (stored !== undefined) return stored
@@ -26,7 +26,7 @@ export function nextRevision({ revision }: Logins, nowMs: number): number {
   return Math.max(revision + 1, Math.floor(nowMs))
 }
 
-/** `before` if nothing changes. */
+/** Applies a change. Returns `before` itself if nothing changes. */
 export function changed(before: Logins, change: Partial<Logins>, nowMs: number): Logins {
   const next = { ...before, ...change }
   const isSame = before.revision > 0 && canonical(next) === canonical(before)

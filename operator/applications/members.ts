@@ -1,4 +1,4 @@
-/** What the members know of the log-ins. */
+/** Tracks which logins the members have loaded. */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
@@ -51,8 +51,8 @@ export function behind(members: readonly MemberPod[], revision: number): readonl
 const KUBELET_SYNC_MS = 120_000
 
 /**
- * A change of a pod makes its kubelet update the mounted Secret at once. Without the permission,
- * that only takes longer.
+ * Touches pods, which makes their kubelets update the mounted Secret at once. If the operator lacks
+ * that permission, the update just takes longer.
  */
 export async function refreshMounts(
   kube: KubeApi,

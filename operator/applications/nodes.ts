@@ -23,7 +23,7 @@ export interface NodeState {
   readonly cluster: ZkCluster
   readonly members: readonly MemberPod[]
   readonly users: readonly JudgedUser[]
-  /** Undefined: no leader serves. */
+  /** A session with the leader, or undefined if no leader serves. */
   readonly tree: TreeSession | undefined
   readonly quotas: TenantQuotas
   /** The data of the cluster's ConfigMap for clients. */
@@ -32,7 +32,7 @@ export interface NodeState {
 
 const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.write, a: Perms.admin }
 
-/** Members refuse an empty list. */
+/** An ACL that grants nothing, because members refuse an empty list. */
 const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
 
 const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
@@ -42,7 +42,7 @@ function limitedBy(top: string): Finding {
   return yes('Applied', `${MATCHES.message}; ${quota}`)
 }
 
-/** For a ZkNode that holds its path. */
+/** Reconciles a ZkNode that holds its path. */
 export async function reconcileNode(
   state: NodeState,
   node: ZkNode,
@@ -82,7 +82,10 @@ export async function reconcileNode(
   }
 }
 
-/** A user that is gone loses its entry, so that a later user of that name finds none. */
+/**
+ * Builds the znode's ACL. A deleted user loses its entry, so that a later user with the same name
+ * gains no access.
+ */
 function aclOf(
   { users }: NodeState,
   { meta, spec }: ZkNode,
@@ -105,7 +108,7 @@ function aclOf(
 
 const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')
 
-/** Some members know neither the scheme sasl nor `enforceQuota` yet. */
+/** Whether some members don't have the scheme sasl or `enforceQuota` yet. */
 export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'members'>): boolean {
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)
 }

@@ -4,7 +4,7 @@ import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
 
-/** Why an object is not ready. It ends the work on that object only. */
+/** Thrown with the reason why an object isn't ready. It ends the work on that object only. */
 export class NotReadyError extends Error {
   readonly finding: Finding
 
@@ -14,7 +14,10 @@ export class NotReadyError extends Error {
   }
 }
 
-/** A full or terminating namespace must not hold up the others. Rethrows unexpected errors. */
+/**
+ * Converts an error to a condition, so that a full or terminating namespace doesn't hold up the
+ * others. Unexpected errors are rethrown.
+ */
 export function findingOf(error: unknown): Finding {
   if (error instanceof NotReadyError) return error.finding
   if (error instanceof KubeError) return no(`Kubernetes${error.reason}`, error.message)

@@ -69,7 +69,7 @@ export async function listApplications(
   }
 }
 
-/** `ZkNode apps/orders`. */
+/** Names an object, as in `ZkNode apps/orders`. */
 export function nameOf({ kind, meta }: Application): string {
   return `${kind.kind} ${meta.namespace}/${meta.name}`
 }

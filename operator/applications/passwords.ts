@@ -1,4 +1,4 @@
-/** Passwords: from Secrets of users, or generated. */
+/** Provides passwords, either from users' Secrets or by generating them. */
 
 import type { Random } from '../../lib/base/ports.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
@@ -26,7 +26,7 @@ export interface PasswordPorts {
 
 const PASSWORD_BYTES_MAX = 128
 
-/** The text at a key of a Secret. */
+/** Builds the data of a Secret from plain texts. */
 export function secretData(texts: Labels): Labels {
   const entries = Object.entries(texts).map(([key, text]) => [
     key,
@@ -35,7 +35,10 @@ export function secretData(texts: Labels): Labels {
   return Object.fromEntries(entries) as Labels
 }
 
-/** One password that members cannot parse would keep all of them from starting. */
+/**
+ * Returns what is wrong with a password. A single one that members can't parse would keep them all
+ * from starting.
+ */
 function faultOf(password: string): string | undefined {
   if (password === '') return 'is empty'
   if (hasReplacement(password) || password.includes('\0')) return 'is not text in UTF-8'
@@ -53,7 +56,7 @@ function checked(password: string, where: string): string {
   throw new NotReadyError(no('PasswordInvalid', `the password at ${where} ${fault}`))
 }
 
-/** Throws NotReadyError or KubeError. */
+/** Reads a password from the user's Secret. Throws NotReadyError or KubeError. */
 export async function givenPassword(
   { kube }: PasswordPorts,
   namespace: string,
@@ -77,7 +80,10 @@ export async function givenPassword(
   throw new NotReadyError(no('SecretMissing', `Secret ${name} has nothing at ${where}`))
 }
 
-/** Keeps the Secret that has the name of the ZkUser. Throws NotReadyError or KubeError. */
+/**
+ * Returns the generated password, and maintains the Secret that is named after the ZkUser. Throws
+ * NotReadyError or KubeError.
+ */
 export async function generatedPassword(
   { kube, random }: PasswordPorts,
   cluster: ZkCluster,
@@ -86,7 +92,7 @@ export async function generatedPassword(
 ): Promise<string> {
   const found = await getOwned(kube, KINDS.secret, user)
   const known = found && annotationOf(found, Annotation.rotatedAt)
-  // Removing the field replaces no password.
+  // Removing the field doesn't replace the password.
   const rotatedAt = user.spec.rotatedAt ?? known ?? ''
   const kept = rotatedAt === (known ?? '') ? secretText(found, 'password') : undefined
   const where = `the key password of Secret ${user.meta.name}`

@@ -11,10 +11,13 @@ import type { Usage } from '../ports/tree-api.ts'
 import { type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import { findTenant } from './admission.ts'
 
-/** By path: the usage, or why the quota could not be set. */
+/** For each path, the quota's usage or the reason why it couldn't be set. */
 export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
 
-/** `namespaces`: those with ZkUsers or ZkNodes, which the entry `*` may stand for. */
+/**
+ * Sets the tenants' quotas. `namespaces` are those with ZkUsers or ZkNodes, which the entry `*` may
+ * stand for.
+ */
 export async function applyTenantQuotas(
   tree: TreeSession,
   cluster: ZkCluster,

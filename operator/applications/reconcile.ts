@@ -45,10 +45,13 @@ export interface ApplicationPorts extends PasswordPorts {
   readonly namespaces: readonly string[]
 }
 
-/** The operator may not watch Secrets, so it sees a new password only in the next pass. */
+/**
+ * When the next pass runs. The operator may not watch Secrets, so it only notices a new password
+ * then.
+ */
 const AGAIN_MS = { wait: 2000, rest: 30_000 } as const
 
-/** Reasons that end without a user. */
+/** The reasons that go away without any action by a user. */
 const PASSING: readonly string[] = [
   'ClusterNotReady',
   'Delivering',
@@ -60,7 +63,7 @@ const PASSING: readonly string[] = [
 
 const NONE: Applications = { users: [], nodes: [] }
 
-/** Rejects with KubeError if the cluster or its Secret cannot be read or written. */
+/** Runs one pass. Rejects with KubeError if the cluster or its Secret can't be read or written. */
 export async function reconcileApplications(
   ports: ApplicationPorts,
   namespace: string,
@@ -99,7 +102,7 @@ export async function reconcileApplications(
   return { againMs: isSettled ? AGAIN_MS.rest : AGAIN_MS.wait, failed: false, isSettled }
 }
 
-/** Works on the objects in turn, also after one has failed. True if no work is left. */
+/** Handles the objects in turn, and continues after a failure. Returns true if no work is left. */
 async function each<T>(
   objects: readonly T[],
   work: (one: T) => Promise<boolean>,
@@ -125,7 +128,10 @@ async function report<Status extends Application['status']>(
   return isWritten && !PASSING.includes(finding.reason)
 }
 
-/** A ZkNode keeps its claim, because the next ZkCluster of this name may find the same disks. */
+/**
+ * Handles the objects of a cluster that doesn't exist. A ZkNode keeps its claim to its path,
+ * because the next ZkCluster of this name may find the same disks.
+ */
 async function abandon(
   ports: ApplicationPorts,
   { users, nodes }: Applications,
@@ -173,8 +179,8 @@ async function serve(
   try {
     const done: boolean[] = []
     if (isWritable && (cluster.spec.auth ?? secret) !== undefined) {
-      // Users that cannot be listed are not removed. Nor do they go with spec.auth, as long as
-      // members may still require a log-in.
+      // Don't remove users if they can't be listed. Also keep them after spec.auth was removed, as
+      // long as members may still require a login.
       const isLeaving = cluster.spec.auth === undefined && members.some(({ auth }) => auth)
       const wanted =
         isRefused || isLeaving ? logins.users : users.flatMap(({ login }) => login ?? [])

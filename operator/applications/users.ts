@@ -16,7 +16,7 @@ import { generatedPassword, givenPassword, type PasswordPorts } from './password
 
 export interface JudgedUser {
   readonly user: ZkUser
-  /** Undefined: the cluster does not accept it. */
+  /** The login name, or undefined if the cluster doesn't accept the user. */
   readonly name: string | undefined
   readonly login: Login | undefined
   readonly problem: Finding | undefined
@@ -89,7 +89,10 @@ export function userStatus(
   return [problem ?? delivery(members, login, isKnown), status]
 }
 
-/** `isKnown`: all members had this password before, so one that is away has it too. */
+/**
+ * Reports whether the members have a user's password. `isKnown` says that all had it before, so one
+ * that is away has it too.
+ */
 function delivery(
   members: readonly MemberPod[],
   login: Login | undefined,

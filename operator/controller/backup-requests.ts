@@ -1,4 +1,7 @@
-/** ZkBackups: each is one request to the archiver. They wait for no step of the plan. */
+/**
+ * Handles ZkBackups, each of which is one request to the archiver. They don't wait for any step of
+ * the plan.
+ */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { textOfBase64 } from '../../lib/wire/base64.ts'
@@ -20,7 +23,10 @@ function isOpen({ meta, status }: ZkBackup): boolean {
   return !meta.isDeleting && status.zxid === undefined
 }
 
-/** Returns whether the archiver is at work on something that a user waits for. */
+/**
+ * Passes the requests on, and returns whether the archiver is working on something that a user is
+ * waiting for.
+ */
 export async function serveRequests(ports: ActPorts, observed: Observed): Promise<boolean> {
   const { backups, nowMs } = observed
   const health = backupHealth(observed)
@@ -65,7 +71,7 @@ async function ask(
   return await ensemble.requestCopy(address, token, request.meta.uid)
 }
 
-/** For a cluster that does not exist. */
+/** Refuses the ZkBackups of a cluster that doesn't exist. */
 export async function refuseRequests(
   kube: KubeApi,
   namespace: string,
@@ -78,7 +84,10 @@ export async function refuseRequests(
   }
 }
 
-/** For exactly the ZkBackup that was observed: a later one with its name needs a later copy. */
+/**
+ * Writes the status of exactly the ZkBackup that was observed, because a later one with the same
+ * name needs a later copy.
+ */
 async function writeBackupStatus(
   kube: KubeApi,
   request: ZkBackup,

@@ -1,4 +1,7 @@
-/** A change of a pod makes its kubelet update the mounted Secrets at once, not a minute later. */
+/**
+ * Touches pods after their certificates have changed. That makes each kubelet update the mounted
+ * Secrets at once, instead of a minute later.
+ */
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { formatTime } from '../api/time.ts'
@@ -10,7 +13,7 @@ import type { Observed } from '../ports/observed.ts'
 /** Each change of a pod causes another pass, so the annotation keeps its value for this long. */
 const REPEAT_MS = 5000
 
-/** A failure only delays the delivery. */
+/** Touches the pods that need it. A failure only delays the delivery. */
 export async function deliverCertificates(kube: KubeApi, observed: Observed): Promise<void> {
   const {
     cluster: { meta, spec },

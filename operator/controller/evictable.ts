@@ -1,6 +1,7 @@
 /**
- * The cluster autoscaler keeps the node of a pod with an emptyDir, unless an annotation names that
- * volume. Observers get it on their pods, because a change of the template would restart them.
+ * Lets the cluster autoscaler evict observers. It keeps the node of a pod with an emptyDir, unless
+ * an annotation names that volume. Observers get it on their pods, because a change of the template
+ * would restart them.
  */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
@@ -10,7 +11,9 @@ import { volumeName } from '../desired/names.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
-/** A failure only delays a scale-down, and the next reconciliation tries again. */
+/**
+ * Annotates the pods. A failure only delays a scale-down, and the next reconciliation tries again.
+ */
 export async function markEvictable(kube: KubeApi, { cluster, pods }: Observed): Promise<void> {
   const { meta, spec } = cluster
   if (spec.paused || meta.isDeleting) return

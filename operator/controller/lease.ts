@@ -24,7 +24,7 @@ interface LeaseOptions {
   readonly durationMs: number
   readonly renewMs: number
   readonly onGained: () => void
-  /** This operator may no longer act. The process should end. */
+  /** Called when this operator may no longer act. The process should then end. */
   readonly onLost: () => void
 }
 
@@ -81,7 +81,10 @@ export class Lease {
     if (!this.#isStopped) this.#next(ms)
   }
 
-  /** Counts from the start of the call: we stop before others may see the lease expire. */
+  /**
+   * Holds the lease, counting from the start of the API call, so that we stop before others may see
+   * it expire.
+   */
   #holdFrom(askedMs: number): void {
     const { clock, timers, durationMs, renewMs, onLost } = this.#options
     this.#end?.cancel()

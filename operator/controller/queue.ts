@@ -26,12 +26,12 @@ interface QueueOptions {
 
 export interface Result {
   /**
-   * When to reconcile again without an event; undefined: only after an event. A failed name
-   * follows the back-off instead.
+   * When to reconcile again if no event comes. If it is undefined, only an event triggers that. A
+   * failed name follows the back-off instead.
    */
   readonly againMs: number | undefined
   readonly failed: boolean
-  /** Nothing is left to do. Without an event, other names go first. */
+  /** True if nothing is left to do. Until an event comes, other names then go first. */
   readonly isSettled?: boolean
 }
 
@@ -39,7 +39,7 @@ export class Queue {
   readonly #options: QueueOptions
   /** Names that are due now, in order. */
   readonly #due = new Set<string>()
-  /** Also due, but settled when last reconciled. */
+  /** The names that are due, but were settled at their last reconciliation. */
   readonly #settled = new Set<string>()
   #isTurnOfSettled = false
   readonly #later = new Map<string, { readonly atMs: number; readonly alarm: Alarm }>()
@@ -153,8 +153,8 @@ export class Queue {
   }
 
   /**
-   * Doubles with every consecutive failure. Up to half as much again is random, to
-   * spread the names.
+   * Returns the back-off, which doubles with every consecutive failure. Up to half as much again is
+   * added at random, to spread the names.
    */
   #backOff(name: string): number {
     const { backOffMs: firstMs, backOffMaxMs: maxMs, random } = this.#options

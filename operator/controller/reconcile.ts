@@ -50,7 +50,7 @@ export interface Controller extends StatusWriter {
   ) => void
 }
 
-/** How long an edit of the operator's own objects may last. */
+/** How often all objects are applied again, which limits how long an edit of them can last. */
 const REFRESH_MS = 600_000
 
 /**
@@ -105,7 +105,8 @@ export async function reconcile(
   let hasNewLimits = false
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
-    // Only a round that the status counts may close connections. Otherwise rounds have no limit.
+    // Close connections only if the status has recorded the round. Otherwise the number of rounds
+    // would have no limit.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
       hasNewLimits = status.room !== observed.cluster.status.room
       await shedClients(
@@ -131,7 +132,10 @@ export async function reconcile(
   return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isBusy }
 }
 
-/** False: an older CustomResourceDefinition refuses the status for its unknown fields. */
+/**
+ * Writes all statuses. Returns false if an older CustomResourceDefinition refuses one because of
+ * unknown fields.
+ */
 async function writeAllStatuses(
   controller: Controller,
   observed: Observed,
@@ -159,8 +163,8 @@ interface Outcome {
 }
 
 /**
- * Skips refused steps where possible: a voter that lost its disk must not wait until a user
- * corrects the port of a Service.
+ * Plans and carries out a step. It skips refused steps where possible, because a voter that lost
+ * its disk must not wait until a user corrects the port of a Service.
  */
 async function decideAndAct(
   controller: Controller,
@@ -188,8 +192,8 @@ function isRefusal(failure: StepFailure | undefined): failure is StepFailure {
 }
 
 /**
- * False if another client changed or deleted the object. The next reconciliation
- * sees the new state.
+ * Runs a write. Returns false if another client has changed or deleted the object, which the next
+ * reconciliation will see.
  */
 async function unlessConflict(work: () => Promise<void>): Promise<boolean> {
   try {
@@ -211,14 +215,14 @@ function isAtRest({ step }: Plan): boolean {
 }
 
 /**
- * The operator restarts no member on older observations: a drain may have evicted another
- * voter since, and the pod's uid does not show that. Timeouts of unreachable members take
+ * The maximum age of observations on which the operator restarts a member. A drain may have evicted
+ * another voter since, and the pod's uid does not show that. Timeouts of unreachable members take
  * up to nine seconds of it.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
 
-/** A failed step becomes a condition. Unexpected errors are thrown. */
+/** Carries out a step. A failure becomes a condition, and only unexpected errors are thrown. */
 async function tryToAct(
   { ports, log, clock }: Controller,
   { step, rule }: Plan,
@@ -241,7 +245,7 @@ async function tryToAct(
   } catch (error) {
     if (!(error instanceof KubeError) && !(error instanceof StepError)) throw error
     log.warn('step failed', { ...facts, reason: error.reason, error: error.message })
-    // A conflict is no error: the next reconciliation sees the new state.
+    // A conflict isn't an error, because the next reconciliation sees the new state.
     if (error instanceof KubeError && error.reason === 'Conflict') return undefined
     if (error instanceof BudgetError) {
       const message = `${step.message}: the eviction is not allowed now: ${error.message}`
@@ -273,7 +277,7 @@ async function refresh(
   controller.refreshed.set(key, before ?? nowMs)
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
   const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
-  // Missing or outdated objects are up to the rules.
+  // The rules take care of missing or outdated objects.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
     return undefined
   try {

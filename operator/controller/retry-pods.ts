@@ -5,10 +5,15 @@ import { refusedPod } from '../plan/world.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed, ObservedStatefulSet } from '../ports/observed.ts'
 
-/** The StatefulSet controller's own back-off grows to 16 minutes. */
+/**
+ * How often the operator retries. The StatefulSet controller's own back-off grows to 16 minutes.
+ */
 export const POD_RETRY_MS = 5000
 
-/** Any change of a StatefulSet makes its controller retry at once. False if no set needs it. */
+/**
+ * Touches StatefulSets, which makes their controller retry at once. Returns false if no set needs
+ * that.
+ */
 export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promise<boolean> {
   const { meta, spec } = observed.cluster
   if (spec.paused || meta.isDeleting) return false
@@ -21,7 +26,10 @@ export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promi
   return stuck.length > 0
 }
 
-/** Kubernetes stops reporting repeated refusals, so an earlier one makes a missing pod suspect. */
+/**
+ * Whether a missing pod may have been refused. Kubernetes stops reporting repeated refusals, so an
+ * earlier one is enough.
+ */
 function mayBeRefused(observed: Observed, set: ObservedStatefulSet): boolean {
   if (refusedPod(observed, set) !== undefined) return true
   const pods = observed.pods.filter(pod => pod.set === set.name)

@@ -152,7 +152,10 @@ export async function writeStatus<Status extends WithConditions>(
   await kube.applyStatus({ ...kind, metadata: { name, namespace, resourceVersion }, status })
 }
 
-/** For kinds whose only condition is Ready. False if the object has changed since it was read. */
+/**
+ * Writes the status of a kind whose only condition is Ready. Returns false if the object has
+ * changed since it was read.
+ */
 export async function writeReadyStatus<Status extends WithConditions>(
   kube: KubeApi,
   object: StatusOwner<Status>,
@@ -180,9 +183,9 @@ async function announce(
 }
 
 /**
- * For exactly the ZkCluster that was observed. A user may have replaced it since, and with
- * `initialized: true` from the earlier one, no member of the new ensemble would ever start. The API
- * server ignores a uid in a status, but not the version.
+ * Builds the status for exactly the ZkCluster that was observed. A user may have replaced it since,
+ * and with `initialized: true` from the earlier one, no member of the new ensemble would ever
+ * start. The API server ignores a uid in a status, but not the version.
  */
 function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
   const { name, namespace, resourceVersion } = meta

@@ -19,7 +19,7 @@ export const LOGINS_FLAG: string = `-Djava.security.auth.login.config=${MOUNT}/j
 type Config = Readonly<Record<string, string>>
 type Security = Pick<Facts, 'auth' | 'kerberos' | 'memberTls'>
 
-/** Members offer clients either Kerberos or passwords. */
+/** Whether clients log in with passwords. Members offer either those or Kerberos, never both. */
 export function hasPasswords({ auth, kerberos }: Pick<Facts, 'auth' | 'kerberos'>): boolean {
   return auth !== undefined && kerberos === undefined
 }
@@ -29,7 +29,7 @@ export function anySaslUser({ config }: ZkClusterSpec): string {
   return config['letAnySaslUserDoX'] ?? 'authenticated'
 }
 
-/** Keys of zoo.cfg; none without `spec.auth`. */
+/** The zoo.cfg keys for `spec.auth`, if it is set. */
 export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
   if (facts.auth === undefined) return {}
   const keepsTls = facts.memberTls !== undefined && spec.config['fips-mode'] !== 'false'
@@ -66,7 +66,7 @@ export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   }
 }
 
-/** Properties that zoo.cfg cannot set, each after a blank. */
+/** The system properties that zoo.cfg can't set, each preceded by a space. */
 export function authFlags(facts: Facts): string {
   return hasPasswords(facts) ? ` ${LOGINS_FLAG}` : ''
 }
@@ -110,6 +110,6 @@ export function memberSections(user: string, password: string): string {
   )
 }
 
-/** Stands for the file of the Secret when a zoo.cfg is checked. */
+/** A stand-in for the Secret's JAAS file, which is used when a zoo.cfg is checked. */
 export const SAMPLE_JAAS: string =
   jaasSection('Server', [['user_a', 'a']]) + memberSections('a', 'a')

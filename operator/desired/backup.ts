@@ -1,4 +1,7 @@
-/** The archiver of spec.backup, and the Job of spec.restore. Only they can reach the store. */
+/**
+ * The archiver of spec.backup, and the Job of spec.restore. Only these pods get access to the
+ * store.
+ */
 
 import { defined } from '../../lib/base/defined.ts'
 import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
@@ -26,7 +29,10 @@ import type { DesiredInput } from './settings.ts'
 import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
-/** The key of the operator's Secret with which it asks for copies. It is not the password. */
+/**
+ * The key in the operator's Secret whose value authorises requests for copies. That value isn't the
+ * password.
+ */
 export const TOKEN_KEY = 'server-jvmflags'
 
 export const RESTORE_CONTAINER = 'restore'
@@ -48,7 +54,7 @@ const ARCHIVE = '/archive'
 const KEYS = '/etc/zkcluster/s3-keys'
 const AUTHORITY = '/etc/zkcluster/s3-ca'
 
-/** Kubernetes would expand `$(NAME)` in arguments and variables. */
+/** Escapes a text, because Kubernetes would expand `$(NAME)` in arguments and variables. */
 function literal(text: string): string {
   return text.replaceAll('$', '$$$$')
 }
@@ -105,8 +111,9 @@ function accessTo(place: BackupDestination): Access {
 }
 
 /**
- * Without the uid, so that the same manifest owns its archive after the loss of its Kubernetes. It
- * is no option, because an older image would refuse that.
+ * The variable that names the archive's owner. It omits the uid, so that the same manifest still
+ * owns its archive after the Kubernetes cluster was lost. It isn't a command-line option, which an
+ * older image would refuse.
  */
 function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
   return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
@@ -157,7 +164,10 @@ function account(input: DesiredInput, { serviceAccountAnnotations }: BackupDesti
   return manifest(input, KINDS.account, name, { automountServiceAccountToken: false }, extra)
 }
 
-/** No transaction is archived while the pod's node is away, and Kubernetes would wait 300 s. */
+/**
+ * Short tolerations that move the archiver off a failed node. Kubernetes would wait 300 s, and
+ * nothing is archived meanwhile.
+ */
 const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint => ({
   key: `node.kubernetes.io/${taint}`,
   operator: 'Exists',
@@ -165,7 +175,10 @@ const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint =
   tolerationSeconds: 15,
 }))
 
-/** The archiver connects to the leader as a member does, in each round of a change of security. */
+/**
+ * The archiver's zoo.cfg. It connects to the leader like a member, so it must follow each stage of
+ * a security change.
+ */
 function archiverCfg(
   { cluster: { spec }, facts: { auth = 'clients' } }: DesiredInput,
   hasTls: boolean,
@@ -199,7 +212,7 @@ function kerberosMountsOf(setup: KerberosSetup | undefined): readonly Mount[] {
 
 /**
  * The archiver needs a voter's memory for a copy of the tree, but it serves no clients. With a
- * voter's CPU request, it would need a fourth node beside three small ones.
+ * voter's CPU request, it wouldn't fit on three small nodes.
  */
 function archiverResources(ofVoters: Part): Part {
   const requests = objectAt(ofVoters, 'requests')
@@ -208,7 +221,10 @@ function archiverResources(ofVoters: Part): Part {
   return (cores ?? 0) > 0.1 ? { ...ofVoters, requests: { ...requests, cpu: '100m' } } : ofVoters
 }
 
-/** In the order in which they are applied; none without spec.backup. */
+/**
+ * The archiver's objects, in the order in which they are applied. There are none without
+ * spec.backup.
+ */
 export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   const { backup } = spec
@@ -291,7 +307,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   }
   const replicas =
     input.facts.isStopped === true || input.facts.isArchiverDisplaced === true ? 0 : 1
-  // A claim may allow only one pod.
+  // Use Recreate, because a claim may allow only one pod.
   const body = { replicas, strategy: { type: 'Recreate' }, revisionHistoryLimit: 0 }
   return [
     account(input, backup.destination),
@@ -309,11 +325,11 @@ export function isFixed({ at, before, timeline, snapshot }: Restore): boolean {
 
 export interface DesiredRestore {
   readonly account: Manifest
-  /** It writes the data claim of the first voter. */
+  /** The Job that writes the first voter's data claim. */
   readonly job: Manifest
 }
 
-/** Undefined without spec.restore. */
+/** The objects of a restore, or undefined without spec.restore. */
 export function restoreObjects(input: DesiredInput): DesiredRestore | undefined {
   const { meta, spec } = input.cluster
   const { restore, backup } = spec
@@ -353,7 +369,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
       { restartPolicy: 'OnFailure', ...priorityClass(spec.placement.priorityClassName) },
     ),
   }
-  // A store may be away for any time.
+  // Retry without limit, because a store may be unavailable for any length of time.
   const body = { spec: { backoffLimit: 2 ** 31 - 1, template } }
   return {
     account: account(input, source),

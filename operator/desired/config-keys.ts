@@ -10,7 +10,7 @@ import { hasPasswords, SAMPLE_JAAS } from './auth.ts'
 import { JAAS_PATH, jaasText } from './kerberos.ts'
 import type { DesiredInput } from './settings.ts'
 
-/** For each key that members do not read: why, and the nearest key that they do read. */
+/** Explains each key that members don't read, and suggests the most similar key that they do. */
 export function unreadKeys(config: Readonly<Record<string, string>>): readonly string[] {
   const unread = new UnreadKeys()
   return Object.keys(config)
@@ -41,7 +41,10 @@ export function isSameFrame(a: string, b: string): boolean {
   return linesOf(a, isOfOperator) === linesOf(b, isOfOperator)
 }
 
-/** Client keys that TLS sets may also be in `spec.config`. */
+/**
+ * The keys that the operator sets. They include client keys for TLS, which may also appear in
+ * `spec.config`.
+ */
 const OF_OPERATOR: readonly string[] = [...REFUSED_CONFIG_KEYS, 'client.']
 
 function isOfOperator(name: string): boolean {
@@ -53,7 +56,7 @@ function linesOf(zooCfg: string, isWanted: (name: string) => boolean): string {
   return lines.filter(line => isWanted(line.slice(0, line.indexOf('=')))).join('\n')
 }
 
-/** `JVMFLAGS`, `JAVA_TOOL_OPTIONS` and the like. */
+/** Whether a variable holds Java flags, as `JVMFLAGS` and `JAVA_TOOL_OPTIONS` do. */
 function isForJava(variable: unknown): boolean {
   return typeof variable === 'string' && /JVMFLAGS$|_OPTIONS$/.test(variable)
 }

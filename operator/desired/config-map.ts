@@ -12,9 +12,9 @@ import { connectPort } from './tls.ts'
 import { hotSettings, zooCfg } from './zoo-cfg.ts'
 
 /**
- * A changed configuration is a new object, so running members never see half of a change. The old
- * object stays if only lines differ that members do not read. It also stays if members would
- * refuse the new text: the first member to restart would not come back.
+ * The ConfigMap with zoo.cfg. A changed configuration is a new object, so running members never see
+ * half of a change. The old object stays if only lines differ that members do not read. It also
+ * stays if members would refuse the new text: the first member to restart would not come back.
  */
 export function configMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input

@@ -13,7 +13,10 @@ const VOLUME = 'dashboard'
 const MOUNT = '/etc/zkcluster/dashboard'
 const SERVICE_PORT = 80
 
-/** Keys of zoo.cfg; none without a dashboard, so that `spec.config` may ask for one by itself. */
+/**
+ * The zoo.cfg keys of the dashboard. There are none without `spec.dashboard`, so that `spec.config`
+ * can configure one itself.
+ */
 export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<string, string>> {
   if (dashboard === undefined) return {}
   return {
@@ -24,7 +27,10 @@ export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<s
   }
 }
 
-/** Optional: without it members serve clients, and the dashboard refuses every log-in. */
+/**
+ * The volume with the password. It is optional, so without the Secret, members still serve clients
+ * and the dashboard refuses every login.
+ */
 export function dashboardVolumes({ dashboard }: ZkClusterSpec): readonly Part[] {
   if (dashboard === undefined) return []
   return [{ name: VOLUME, secret: { secretName: dashboard.secretName, optional: true } }]
@@ -34,7 +40,7 @@ export function dashboardMounts({ dashboard }: ZkClusterSpec): readonly Part[] {
   return dashboard === undefined ? [] : [{ name: VOLUME, mountPath: MOUNT, readOnly: true }]
 }
 
-/** Undefined: the spec asks for none. */
+/** The dashboard's Service, or undefined if the spec asks for none. */
 export function dashboardService(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   if (spec.dashboard === undefined) return undefined
@@ -43,7 +49,7 @@ export function dashboardService(input: DesiredInput): Manifest | undefined {
   const body = {
     type,
     selector: servingSelector(meta.name),
-    // Without a quorum no member is ready, and that is when people look.
+    // Without a quorum no member is ready, which is exactly when people need the dashboard.
     publishNotReadyAddresses: true,
     ...rest,
     ports: [{ ...port, ...defined({ nodePort }) }],

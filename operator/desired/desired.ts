@@ -41,13 +41,13 @@ export interface Desired {
   /** Objects that wait until the ensemble exists. */
   readonly later: readonly Manifest[]
   readonly extraServices: readonly Manifest[]
-  /** The archiver, which also waits. */
+  /** The archiver's objects, which also wait until the ensemble exists. */
   readonly archiver: readonly Manifest[]
   readonly restore: DesiredRestore | undefined
   /** Extras that an earlier spec may have asked for and the present one does not. */
   readonly unwanted: readonly Omit<ObjectKey, 'namespace'>[]
   readonly voterSet: (replicas: number, sizes?: ReadonlyMap<string, string>) => Manifest
-  /** Undefined: the spec asks for none. */
+  /** Builds the Service of a single member. Undefined if the spec asks for none. */
   readonly memberService: ServiceOf | undefined
   readonly pools: readonly DesiredPool[]
   readonly configName: string
@@ -95,7 +95,10 @@ export function desire(input: DesiredInput): Desired {
   }
 }
 
-/** None if the spec names an existing ServiceAccount, which may have the same name. */
+/**
+ * The cluster's own ServiceAccount. There is none if the spec names an existing one, which may have
+ * the same name.
+ */
 function ownAccount(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   if (spec.pod.serviceAccountName !== undefined) return []
@@ -104,7 +107,10 @@ function ownAccount(input: DesiredInput): readonly Manifest[] {
   return [manifest(input, KINDS.account, names.voters(meta.name), body, extra)]
 }
 
-/** Several rules of a plan ask for the same StatefulSet, and its hash takes time. */
+/**
+ * Caches the last result, because several rules of a plan ask for the same StatefulSet and hashing
+ * it takes time.
+ */
 function withLast(
   make: (replicas: number, sizes: ReadonlyMap<string, string>) => Manifest,
 ): Desired['voterSet'] {

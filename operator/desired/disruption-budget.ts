@@ -8,9 +8,9 @@ import type { DesiredInput, Pool } from './settings.ts'
 import { presentVoters } from './zoo-cfg.ts'
 
 /**
- * A drain may evict one voter at a time. A single voter gets no budget, since it would block every
- * drain. While an ensemble shrinks to one voter, the budget stays until only that voter is left.
- * IfHealthyBudget protects the remaining members of a broken quorum.
+ * The voters' budget. A drain may evict one voter at a time. A single voter gets no budget, since
+ * it would block every drain. While an ensemble shrinks to one voter, the budget stays until only
+ * that voter is left. IfHealthyBudget protects the remaining members of a broken quorum.
  */
 export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster

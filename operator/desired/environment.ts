@@ -14,10 +14,13 @@ interface EnvironmentInput {
   readonly isPinned: boolean
 }
 
-/** In the order in which members read them. The last of several equal flags wins. */
+/**
+ * The variables with Java flags, in the order in which members read them. The last of several equal
+ * flags wins.
+ */
 const FLAGS: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS']
 
-/** Members read it after those. */
+/** The variable that members read after those in FLAGS. */
 const LAST_FLAGS = '_JAVA_OPTIONS'
 
 /** The variable with the operator's flags, if other flags are added to them. */
@@ -56,15 +59,18 @@ function ownFlags(cluster: string): Part {
 }
 
 /**
- * Flags that would replace the operator's, or that may hold another digest. Plain JVMFLAGS without
- * a digest stay unchanged: a different template would restart members.
+ * Whether a variable's flags would replace the operator's, or may hold another digest. Plain
+ * JVMFLAGS without a digest stay unchanged: a different template would restart members.
  */
 function needsMerging({ name, value }: Part): boolean {
   if (name === FLAGS[0]) return true
   return name === FLAGS[1] && (typeof value !== 'string' || /superDigest|\$\(/.test(value))
 }
 
-/** Kubernetes expands `$(NAME)` to the value of an earlier variable. */
+/**
+ * Adds the operator's flags to a variable. Kubernetes expands `$(NAME)` to the value of an earlier
+ * variable.
+ */
 function withOwnFlags(entry: Part, more: string): readonly Part[] {
   const name = String(entry['name'])
   const source = `${OWN_VARIABLES}GIVEN_${name}`

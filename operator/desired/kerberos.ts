@@ -26,7 +26,7 @@ export function jaasText({ members }: KerberosSetup): string {
   )
 }
 
-/** Keys of zoo.cfg. */
+/** The zoo.cfg keys for Kerberos. */
 export function kerberosConfig(setup: KerberosSetup | undefined): Readonly<Record<string, string>> {
   if (setup === undefined) return {}
   const { members } = setup
@@ -41,12 +41,14 @@ export function kerberosConfig(setup: KerberosSetup | undefined): Readonly<Recor
   }
 }
 
-/** Properties that zoo.cfg cannot set, each after a blank. */
+/** The system properties that zoo.cfg can't set, each preceded by a space. */
 export function kerberosFlags(setup: KerberosSetup | undefined): string {
   return setup === undefined ? '' : ` -Djava.security.auth.login.config=${JAAS_PATH}`
 }
 
-/** Not a property, so that `zk` in the pod has it too. */
+/**
+ * Points to krb5.conf with a variable rather than a property, so that `zk` in the pod finds it too.
+ */
 export function kerberosVariables(setup: KerberosSetup | undefined): readonly Part[] {
   return setup === undefined ? [] : [{ name: 'KRB5_CONFIG', value: `${FILES_MOUNT}/krb5.conf` }]
 }

@@ -1,6 +1,6 @@
 /**
- * Labels and annotations. They are API: the selector of a StatefulSet cannot change, and claims
- * keep the labels that they were created with.
+ * Labels and annotations. They are part of the API, because the selector of a StatefulSet cannot
+ * change, and claims keep the labels that they were created with.
  */
 import type { Labels } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
@@ -12,20 +12,20 @@ export const Label = {
   pool: 'zkcluster.dev/pool',
   /** Client pods with this label pass the NetworkPolicy. Their owners set it. */
   client: 'zkcluster.dev/client',
-  /** On pods that receive clients from the cluster's Service. */
+  /** Marks the pods that receive clients from the cluster's Service. */
   serves: 'zkcluster.dev/serves',
-  /** On pods of the archiver and of a restore: the name of their cluster. */
+  /** Marks the pods of the archiver and of a restore. The value is the name of their cluster. */
   backupOf: 'zkcluster.dev/backup-of',
-  /** On the Secret of a ZkUser and the ConfigMap of a ZkNode: that kind. */
+  /** Marks the Secret of a ZkUser and the ConfigMap of a ZkNode. The value is that kind. */
   application: 'zkcluster.dev/made-for',
   managedBy: 'app.kubernetes.io/managed-by',
 } as const
 
-/** On nodes. */
+/** The standard label with a node's zone. */
 export const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
 export const Annotation = {
-  /** On a claim: it holds data of the ensemble. The value is the uid of the ZkCluster. */
+  /** Marks a claim that holds data of the ensemble. The value is the uid of the ZkCluster. */
   initialized: 'zkcluster.dev/initialized',
   /** On a claim: the id of the member whose data it holds. */
   id: 'zkcluster.dev/id',
@@ -39,7 +39,9 @@ export const Annotation = {
   askedFor: 'zkcluster.dev/asked-for',
   /** On a claim: the size for which a pod was restarted, and the uid of that pod. */
   restartedFor: 'zkcluster.dev/restarted-for',
-  /** On a claim: its voter moves to new claims while the spec has one of these classes. */
+  /**
+   * Marks a claim whose voter moves to new claims as long as the spec names one of these classes.
+   */
   movesTo: 'zkcluster.dev/moves-to',
   /** On a claim: the keys of its annotations that come from `storage.annotations`. */
   givenKeys: 'zkcluster.dev/given-annotations',
@@ -55,11 +57,16 @@ export const Annotation = {
   restartAsked: 'zkcluster.dev/restarted-at',
   /** On a pod: uid of the Secret from which its member got the operator's password digest. */
   credentials: 'zkcluster.dev/credentials',
-  /** On a pod: the stage of its member on the way to TLS between members; absent: plaintext. */
+  /**
+   * On a pod, its member's stage of switching to TLS between members. Without it, they use
+   * plaintext.
+   */
   memberTls: 'zkcluster.dev/member-tls',
-  /** On a pod: whether TLS clients need a certificate; absent: there is no TLS port for clients. */
+  /**
+   * On a pod, whether TLS clients need a certificate. Without it, there is no TLS port for clients.
+   */
   clientTls: 'zkcluster.dev/client-tls',
-  /** `false` on a pod: clients must use TLS. */
+  /** Set to `false` on a pod whose clients must use TLS. */
   plaintext: 'zkcluster.dev/client-plaintext',
   /** On a pod with Kerberos: its krb5.conf. */
   krb5Conf: 'zkcluster.dev/krb5-conf',
@@ -67,13 +74,13 @@ export const Annotation = {
   jaas: 'zkcluster.dev/jaas-conf',
   /** On a pod: its stage on the way to Kerberos between members, and their principal. */
   memberKerberos: 'zkcluster.dev/member-kerberos',
-  /** On a pod with `spec.auth`: its stage. */
+  /** On a pod with `spec.auth`, its stage of switching to passwords. */
   auth: 'zkcluster.dev/auth',
   /** On the Secret of `spec.auth`: hash of the value whose passwords and ACLs were last in force. */
   authApplied: 'zkcluster.dev/auth-applied',
   /** On the same Secret: why the present value cannot be applied. */
   authProblem: 'zkcluster.dev/auth-trouble',
-  /** `true` on the same Secret: the operator may have closed the root. */
+  /** Set to `true` on the same Secret if the operator may have closed the root. */
   rootClosed: 'zkcluster.dev/root-closed',
   /** On the Secret of a ZkUser or of a CA: the `rotatedAt` for which its content was generated. */
   rotatedAt: 'zkcluster.dev/rotated-at',
@@ -81,7 +88,10 @@ export const Annotation = {
   domain: 'zkcluster.dev/member-domain',
   /** On the members' Secret of managed TLS: when the operator last changed its content. */
   changedAt: 'zkcluster.dev/changed-at',
-  /** On the pod of an observer: local volumes that do not keep the autoscaler from its node. */
+  /**
+   * On an observer's pod, the local volumes that don't prevent the cluster autoscaler from removing
+   * its node.
+   */
   disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
   /** On a StatefulSet of observers: id of its first member. */
   firstId: 'zkcluster.dev/first-id',
@@ -159,7 +169,7 @@ export function servingSelector(cluster: string): Labels {
   return { ...clusterSelector(cluster), ...SERVES_ALL }
 }
 
-/** `a=b,c=d`. */
+/** Formats labels as a selector, such as `a=b,c=d`. */
 export function selectorText(labels: Labels): string {
   return Object.entries(labels)
     .map(([key, value]) => `${key}=${value}`)

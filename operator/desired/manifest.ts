@@ -31,8 +31,8 @@ export interface Extra {
 }
 
 /**
- * An object that the cluster owns. An annotation holds its hash, which shows whether it must be
- * applied again. Comparing specs would not work, since the API server fills in defaults.
+ * Builds an object that the cluster owns. An annotation holds its hash, which shows whether it must
+ * be applied again. Comparing specs would not work, since the API server fills in defaults.
  */
 export function manifest(
   input: DesiredInput,
@@ -56,7 +56,7 @@ export function manifest(
   return sealed(draft)
 }
 
-/** The same object with its hash in an annotation. */
+/** Returns the object with its hash in an annotation. */
 export function sealed(draft: Manifest): Manifest {
   const { [Annotation.applied]: _old, ...annotations } = draft.metadata.annotations ?? {}
   const plain = { ...draft, metadata: { ...draft.metadata, annotations } }

@@ -2,7 +2,7 @@
 import type { Manifest } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 
-/** Container runtimes start no container with less. */
+/** Container runtimes can't start a container with less memory than this. */
 const LEAST_BYTES = 4 * 2 ** 20
 
 interface Container {
@@ -20,8 +20,8 @@ interface SetSpec {
 }
 
 /**
- * Why pods of this StatefulSet could not start; undefined: their limits are large enough.
- * Kubernetes accepts any limit, and the first restarted member would stay down.
+ * Returns why the pods of this StatefulSet couldn't start, or undefined if their memory limits are
+ * large enough. Kubernetes accepts any limit, and the first restarted member would stay down.
  */
 export function littleMemory(set: Manifest): string | undefined {
   const { initContainers = [], containers = [] } = (set['spec'] as SetSpec).template.spec

@@ -10,7 +10,10 @@ import type { DesiredInput } from './settings.ts'
 
 export const FIELD_MANAGER = 'zkcluster-operator'
 
-/** Owns fields that the operator has given up, until another client writes them. */
+/**
+ * The field manager that holds the fields that the operator has given up, until another client
+ * writes them.
+ */
 export const KEEPING_MANAGER = 'zkcluster-operator-kept'
 
 export const names: {
@@ -33,7 +36,7 @@ export const names: {
   readonly dashboard: (cluster: string) => string
   /** The Service of one member, for clients outside Kubernetes. */
   readonly member: (pod: string) => string
-  /** The ServiceAccount of the archiver and of a restore. Cloud identities name it. */
+  /** The ServiceAccount of the archiver and of a restore. Cloud identities refer to this name. */
   readonly backup: (cluster: string) => string
   readonly archiver: (cluster: string) => string
   readonly restore: (cluster: string) => string
@@ -62,7 +65,10 @@ export type ClaimVolume = 'data' | 'log'
 /** The name of a volume in pods. The names of its claims begin with it. */
 type VolumeName = ClaimVolume | 'data-log' | 'datalog'
 
-/** Claims cannot be renamed, so an adopted cluster keeps the name that its former chart uses. */
+/**
+ * The name of a volume. Claims can't be renamed, so an adopted cluster keeps the name that its
+ * former chart used.
+ */
 export function volumeName(
   { adoptFrom }: Pick<ZkCluster['spec'], 'adoptFrom'>,
   volume: ClaimVolume,
@@ -77,7 +83,7 @@ export function podName(set: string, ordinal: number): string {
   return `${set}-${ordinal}`
 }
 
-/** Ordinal of a pod or claim of this set; undefined for a name of another set. */
+/** The ordinal of a pod or claim of this set, or undefined if the name belongs to another set. */
 export function ordinalOf(set: string, name: string): number | undefined {
   if (!name.startsWith(`${set}-`)) return undefined
   const text = name.slice(set.length + 1)

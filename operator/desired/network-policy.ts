@@ -30,7 +30,10 @@ function tcp(port: number): Part {
   return { protocol: 'TCP', port }
 }
 
-/** Undefined when disabled. Ingress only: members connect only to each other and to DNS. */
+/**
+ * The members' NetworkPolicy, or undefined if it is disabled. It only limits ingress, because
+ * members connect only to each other and to DNS.
+ */
 export function networkPolicy(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   const { enabled, mesh, clients, clientsFrom = [], adminFrom = [] } = spec.networkPolicy
@@ -72,7 +75,8 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
         clientRule,
         ...(isForSuperUser ? [{ from: own, ports: [tcp(PORTS.client)] }] : []),
         ...(spec.metrics ? [{ ports: [tcp(PORTS.metrics)] }] : []),
-        // It has a log-in. Ingress controllers are in any namespace.
+        // The dashboard's port is open to all, because it has a login and ingress controllers may
+        // be in any namespace.
         ...(spec.dashboard === undefined ? [] : [{ ports: [tcp(PORTS.dashboard)] }]),
         ...(mesh === undefined ? [] : meshRules),
       ],

@@ -7,7 +7,10 @@ import { isObject } from '../api/defaults.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 
-/** Other kinds give access to the node, to foreign servers, or to the disk of another pod. */
+/**
+ * The allowed kinds of volumes. Other kinds give access to the node, to foreign servers, or to
+ * another pod's disk.
+ */
 const VOLUMES: readonly string[] = [
   'configMap',
   'secret',
@@ -17,7 +20,10 @@ const VOLUMES: readonly string[] = [
   'ephemeral',
 ]
 
-/** Undefined if these pods are allowed. Access to their Secrets is checked separately. */
+/**
+ * Returns why a pod isn't allowed, or undefined if it is. Access to its Secrets is checked
+ * separately.
+ */
 export function podViolation(pod: JsonObject): string | undefined {
   const containers = [...objectsAt(pod, 'initContainers'), ...objectsAt(pod, 'containers')]
   return [
@@ -86,7 +92,7 @@ export function secretsOf(pod: JsonObject): ReadonlySet<string> {
   return names
 }
 
-/** Volumes use another field for the name. */
+/** The name of a referenced Secret. Volumes and variables use different fields for it. */
 function secretName({ secretName, name }: JsonObject): Json | undefined {
   return secretName ?? name
 }

@@ -28,7 +28,7 @@ export interface PodInput {
   readonly configName: string
   readonly firstId: number
   readonly isVoter: boolean
-  /** It keeps its role without being listed in the configuration. */
+  /** True if the member keeps its role without being listed in the configuration. */
   readonly isPinned: boolean
   readonly resources: Part
   readonly placement: Placement
@@ -80,7 +80,10 @@ export function podLabels(spec: ZkClusterSpec): Labels {
 
 const USERS: readonly string[] = ['runAsUser', 'runAsGroup', 'fsGroup']
 
-/** Null removes a default. Users are left out if Kubernetes assigns them (OpenShift). */
+/**
+ * The pod's security context, in which null removes a default. User ids are left out if Kubernetes
+ * assigns them, as on OpenShift.
+ */
 export function securityContext({ cluster, settings }: DesiredInput): Part {
   const defaults: Part = POD_SECURITY
   const all: Part = { ...defaults, ...cluster.spec.pod.securityContext }
@@ -244,7 +247,10 @@ export function claimedVolumes(spec: ZkClusterSpec): readonly ClaimedVolume[] {
   ]
 }
 
-/** With the list of their keys, so that the operator can remove them later. Undefined: none. */
+/**
+ * The annotations of claims, if there are any. They include a list of their keys, so that the
+ * operator can remove them later.
+ */
 function claimAnnotations({ storage }: ZkClusterSpec): Labels | undefined {
   const keys = Object.keys(storage.annotations ?? {}).sort()
   if (keys.length === 0) return undefined

@@ -7,7 +7,7 @@ import { type ClaimedVolume, claimedVolumes, claimSpec } from './pod.ts'
 import type { DesiredInput } from './settings.ts'
 
 interface RestoredClaim {
-  /** Name of the VolumeSnapshot, or what stands for the backup. */
+  /** The name of the VolumeSnapshot, or an identifier of the backup. */
   readonly from: string
   readonly manifest: Manifest
 }
@@ -33,7 +33,7 @@ function firstClaim(
   return { ...KINDS.claim, metadata, spec: { ...claimSpec(volume), ...more } }
 }
 
-/** For spec.storage.data.restoreFrom. */
+/** The claims for spec.storage.data.restoreFrom. */
 export function restoredClaims(input: DesiredInput): readonly RestoredClaim[] {
   return claimedVolumes(input.cluster.spec).flatMap(volume => {
     const from = volume.restoreFrom
@@ -43,10 +43,10 @@ export function restoredClaims(input: DesiredInput): readonly RestoredClaim[] {
   })
 }
 
-/** Begins the `from` of a claim that a backup fills. No VolumeSnapshot has such a name. */
+/** The prefix of `from` for a claim that a backup fills. No VolumeSnapshot can have such a name. */
 export const FROM_BACKUP = 'backup:'
 
-/** For spec.restore: the data claim, which begins empty. */
+/** The data claim for spec.restore, which starts empty. */
 export function claimForBackup(input: DesiredInput): RestoredClaim | undefined {
   const { spec } = input.cluster
   const [data] = claimedVolumes(spec)

@@ -21,7 +21,10 @@ function families({ ipFamilyPolicy, ipFamilies }: HeadlessService): Part {
   return defined({ ipFamilyPolicy, ipFamilies })
 }
 
-/** It includes unready pods, since members must find each other before they can be ready. */
+/**
+ * The headless Service. It includes unready pods, because members must find each other before they
+ * can be ready.
+ */
 export function headlessService(input: DesiredInput): Manifest {
   const { cluster } = input
   return manifest(input, KINDS.service, names.headless(cluster.meta.name), {
@@ -40,7 +43,10 @@ export function clientService(input: DesiredInput): Manifest {
   return serviceFor(input, names.client(meta.name), spec.clientService, servingSelector(meta.name))
 }
 
-/** The Services of pravega's operator, whose names its clients use. Bitnami's have our names. */
+/**
+ * The Services with the names that clients of pravega's operator use. Bitnami's Services already
+ * have the same names as ours.
+ */
 export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   if (spec.adoptFrom !== 'Pravega') return []
@@ -54,7 +60,7 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   })
 }
 
-/** Those of `spec.extraServices`, except names that the cluster has anyway. */
+/** The Services of `spec.extraServices`, except for names that the cluster uses anyway. */
 export function extraServices(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   const taken = [names.client(meta.name), ...adoptedServices(input).map(each => each.metadata.name)]
@@ -76,10 +82,10 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 }
 
 /**
- * A pool that may scale to zero would leave the clients of its Service without a member, so that
- * Service leads to the same members as the cluster's. It does so at every size of the pool: a
- * selector that changed with the size would have to reach all nodes before the last observer
- * drains.
+ * The Service of a pool. A pool that may scale to zero would leave the clients of its Service
+ * without a member, so that Service leads to the same members as the cluster's. It does so at every
+ * size of the pool: a selector that changed with the size would have to reach all nodes before the
+ * last observer drains.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
@@ -117,7 +123,7 @@ interface ExternalMember {
   readonly id: number
 }
 
-/** Replaces `$(POD)` and `$(ID)` with the member's own. */
+/** Replaces `$(POD)` and `$(ID)` with the member's pod name and id. */
 export function ofMember(text: string, { set, ordinal, id }: ExternalMember): string {
   return text.replaceAll('$(POD)', podName(set, ordinal)).replaceAll('$(ID)', String(id))
 }
@@ -125,7 +131,7 @@ export function ofMember(text: string, { set, ordinal, id }: ExternalMember): st
 /** The Service of the member with this ordinal. */
 export type ServiceOf = (ordinal: number) => Manifest
 
-/** Undefined: the spec asks for none. */
+/** Builds the voters' own Services. Undefined if the spec asks for none. */
 export function voterServices(input: DesiredInput): ServiceOf | undefined {
   const { meta, spec } = input.cluster
   const services = spec.memberServices
@@ -141,7 +147,7 @@ export function observerServices(input: DesiredInput, pool: Pool): ServiceOf | u
   return services && memberServices(input, services, names.pool(meta.name), pool.firstId, owner)
 }
 
-/** Unready members receive no clients. */
+/** Builds the Services of single members, which send no clients to a member that isn't ready. */
 function memberServices(
   input: DesiredInput,
   { type, firstNodePort, ...service }: MemberServices,
@@ -172,7 +178,7 @@ function memberServices(
   }
 }
 
-/** `nodePort` applies to the first port. Kubernetes picks the other one. */
+/** The ports of a Service. `nodePort` applies to the first port, and Kubernetes picks the other. */
 function servicePorts(spec: ZkClusterSpec, nodePort: number | undefined): readonly Part[] {
   const [first, ...others] = clientPorts(spec).map(port)
   return [{ ...first, ...defined({ nodePort }) }, ...others]

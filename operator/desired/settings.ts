@@ -12,36 +12,40 @@ export interface OperatorSettings {
   readonly image: string
   /** Namespace of the operator's own pods, which NetworkPolicies let through. */
   readonly operatorNamespace: string
-  /** `cluster.local` in nearly every cluster. */
+  /** The DNS domain, which is `cluster.local` in nearly every cluster. */
   readonly clusterDomain: string
-  /** Kubernetes assigns users per namespace and refuses pods that ask for another (OpenShift). */
+  /**
+   * True if Kubernetes assigns user ids per namespace, and refuses pods that ask for another, as
+   * OpenShift does.
+   */
   readonly givesUsers?: boolean
 }
 
 /** Observations that the manifests depend on. */
 export interface Facts {
   /**
-   * Until when members may start with an empty disk, in seconds since 1970. Only before creation.
+   * Until when members may start with an empty disk, in seconds since 1970. It is set only until
+   * the ensemble has been created.
    */
   readonly firstStartUntil: number | undefined
   /** Server lines for the first start of a member, before it has its own configuration. */
   readonly startList: string
   /**
-   * Secret from which members get the digest of the operator's password. Another Secret
-   * means a restart.
+   * The uid of the Secret from which members get the digest of the operator's password. If it
+   * changes, they must restart.
    */
   readonly credentialsUid: string
   /** The image that members keep, because the spec's image would be a downgrade. */
   readonly heldImage: string | undefined
-  /** Undefined: members use plaintext between each other. */
+  /** TLS between members, or undefined if they use plaintext. */
   readonly memberTls: MemberTls | undefined
-  /** Absent: members do not use Kerberos. */
+  /** Absent if members don't use Kerberos. */
   readonly kerberos?: KerberosSetup | undefined
-  /** Absent: members run without `spec.auth`. */
+  /** Absent if members run without `spec.auth`. */
   readonly auth?: AuthStage | undefined
   /** When a restart of the whole cluster was last requested. */
   readonly restartAsked: string | undefined
-  /** The zoo.cfg that new voters get now; undefined: there is none. */
+  /** The zoo.cfg that new voters currently get, if there is one. */
   readonly zooCfg: string | undefined
   /** When `kubectl rollout restart` was last requested, by StatefulSet. */
   readonly restartedAt: ReadonlyMap<string, string>
@@ -51,15 +55,18 @@ export interface Facts {
   readonly restored: ReadonlyMap<number, string>
   /** Ids whose disks existed before this ZkCluster, and the uids of their claims. */
   readonly inherited: ReadonlyMap<number, string>
-  /** By volume, from the voters' StatefulSet, in which they cannot change. Absent: there is none. */
+  /**
+   * The claim settings of each volume, taken from the voters' StatefulSet, where they can't change.
+   * Absent if there is no StatefulSet.
+   */
   readonly claimSettings?: ReadonlyMap<string, ClaimSettings> | undefined
-  /** spec.stopped is true, and no member has a pod. */
+  /** True if spec.stopped is set and no member has a pod. */
   readonly isStopped?: boolean
-  /** The archiver must not run for now, because a voter needs its room. */
+  /** True if the archiver must not run for now, because a voter needs its room. */
   readonly isArchiverDisplaced?: boolean
   /** The StatefulSets whose pods don't get the anti-affinity of `separateNodes` yet. */
   readonly postponedSeparations?: ReadonlySet<string>
-  /** Absent: the cluster has no old members. */
+  /** The record of the migration. Absent if the cluster has no old members. */
   readonly migration?: MigrationRecord | undefined
 }
 

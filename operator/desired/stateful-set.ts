@@ -8,8 +8,8 @@ import { claimedVolumes, claimTemplate, type PodInput, podTemplate } from './pod
 import type { DesiredInput, Pool } from './settings.ts'
 
 /**
- * Pods start together. Only the operator replaces them, since a StatefulSet knows neither the
- * leader nor the quorum.
+ * Pods start in parallel, and only the operator replaces them, because a StatefulSet knows neither
+ * the leader nor the quorum.
  */
 const MANAGEMENT = {
   podManagementPolicy: 'Parallel',
@@ -18,8 +18,9 @@ const MANAGEMENT = {
 } as const
 
 /**
- * The planner decides `replicas`, not the spec: members join and leave one at a time. `sizes` are
- * those of the existing volume templates, which cannot change in place.
+ * The voters' StatefulSet. The planner sets `replicas` rather than the spec, because members join
+ * and leave one at a time. `sizes` are those of the existing volume templates, which cannot change
+ * in place.
  */
 export function voterSet(
   input: DesiredInput,

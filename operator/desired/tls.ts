@@ -30,7 +30,7 @@ export function tlsSecretsOf({ cluster, facts }: DesiredInput): readonly TlsSecr
   return tlsSecrets({ clients: cluster.spec.tls?.clients, members: facts.memberTls })
 }
 
-/** A pod does not start until its Secrets exist. */
+/** The Secrets for these names. A pod doesn't start until they exist. */
 export function tlsSecrets({ clients, members }: TlsSecretNames): readonly TlsSecret[] {
   const own = ['tls.key', 'tls.crt']
   const all = [...own, 'ca.crt']
@@ -69,7 +69,7 @@ export function connectPort(spec: Pick<ZkClusterSpec, 'tls' | 'config'>): number
   return PORTS[clientPorts(spec)[0]]
 }
 
-/** Keys of zoo.cfg; none for a cluster without TLS. */
+/** The zoo.cfg keys for TLS, if the cluster uses it. */
 export function tlsConfig(
   { tls, config }: ZkClusterSpec,
   memberTls: MemberTls | undefined,
@@ -95,7 +95,10 @@ export function tlsConfig(
   }
 }
 
-/** Key and trust store are both in the mounted Secret (node/io/tls/stores.ts). */
+/**
+ * The keys for the key store and the trust store, which are both in the mounted Secret
+ * (node/io/tls/stores.ts).
+ */
 export function stores(
   prefix: string,
   volume: TlsVolumeName,

@@ -23,7 +23,10 @@ export const Path = {
   conf: '/data/conf',
   /** The immutable ConfigMap. */
   config: '/etc/zkcluster/config',
-  /** The ConfigMap that changes: start list, first start, wipes, settings. */
+  /**
+   * The ConfigMap that changes. It holds the start list, the permission for a first start, wipes
+   * and settings.
+   */
   ensemble: '/etc/zkcluster/ensemble',
 } as const
 
@@ -44,11 +47,12 @@ const BASE: Readonly<Record<string, string>> = {
 }
 
 /**
- * With other characters, such as spaces or line ends, a name could set a key that the API refuses.
+ * The allowed form of a key. With other characters, such as spaces or line ends, a name could
+ * smuggle in a key that the API refuses.
  */
 const PLAIN_NAME = /^[-\w.]+$/
 
-/** zoo.cfg without server lines: each member writes its own. */
+/** Builds zoo.cfg without the server lines, which each member adds itself. */
 export function zooCfg(
   spec: ZkClusterSpec,
   memberTls: MemberTls | undefined,
@@ -86,7 +90,7 @@ export function zooCfg(
     .join('\n')}\n`
 }
 
-/** zoo.cfg is a properties file, in which a backslash starts an escape. */
+/** Escapes a value, because zoo.cfg is a properties file in which a backslash starts an escape. */
 function escapeValue(value: string): string {
   return value.replaceAll('\\', '\\\\')
 }

@@ -8,20 +8,29 @@ export interface Environment {
   /** Namespaces to watch; `['']` means all. */
   readonly namespaces: readonly string[]
   readonly podName: string
-  /** Of the operators with the same lease name in a namespace, one acts. */
+  /** The name of the Lease. Among the operators that share it in a namespace, only one acts. */
   readonly leaseName: string
   readonly leaseLabels: Labels
   readonly healthPort: number
   readonly metricsPort: number
   readonly logLevel: string
   readonly ratePerSecond: number
-  /** Pods get no access to the node, no root, and no Secrets of others (desired/pod-guard.ts). */
+  /**
+   * If true, pods may not access the node, run as root, or use other clusters' Secrets
+   * (desired/pod-guard.ts).
+   */
   readonly guardsPods: boolean
-  /** The API server shows whether this is OpenShift, which decides `settings.givesUsers`. */
+  /**
+   * If true, the operator asks the API server whether this is OpenShift, which decides
+   * `settings.givesUsers`.
+   */
   readonly detectsOpenShift: boolean
 }
 
-/** Throws an Error that names the variable, its value and what is expected. */
+/**
+ * Reads the settings. For an invalid one, throws an Error that names the variable, its value and
+ * what is expected.
+ */
 export function readEnvironment(env: Readonly<Record<string, string | undefined>>): Environment {
   const text = (name: string, otherwise: string): string => env[name] || otherwise
   const image = env['ZKCLUSTER_NODE_IMAGE']

@@ -50,7 +50,8 @@ export class GuardedClient extends KubeClient {
       const found = (await this.get(key))?.metadata
       const missing = missingGuardLabels({ namespace, ...found }, cluster)
       if (missing === undefined) continue
-      // People delete the claims of members by the label of the cluster. An archive must stay.
+      // An archive's claim must not carry the cluster's label, because people delete the members'
+      // claims by that label.
       const isArchive = key.kind === KINDS.claim.kind
       if (isArchive && found?.labels?.[Label.backupOf] === cluster.name) continue
       const expected = isArchive ? `the label ${Label.backupOf}: ${cluster.name}` : missing

@@ -1,4 +1,4 @@
-/** The operator's verbs of the Kubernetes API. */
+/** The operator's client for the Kubernetes API. */
 import { defined } from '../../lib/base/defined.ts'
 import {
   errorOf,
@@ -55,7 +55,7 @@ const PLURALS: Readonly<Record<string, string>> = {
   Event: 'events',
 }
 
-/** Takes over fields that other managers own. */
+/** The query for an apply that takes over fields from other managers. */
 const FORCED = `fieldManager=${FIELD_MANAGER}&force=true`
 
 export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
@@ -88,7 +88,7 @@ export class KubeClient implements KubeApi {
     return { ...(found as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
   }
 
-  /** Every account may ask this. */
+  /** Whether the API server has this group. Every account is allowed to ask. */
   async hasApiGroup(name: string): Promise<boolean> {
     const { groups = [] } = (await this.#server.get('/apis')) as {
       groups?: readonly { readonly name: string }[]
@@ -180,7 +180,7 @@ export class KubeClient implements KubeApi {
       metadata: { name: pod.name, namespace: pod.namespace },
       deleteOptions: { preconditions: { ...only } },
     }
-    // After a pause, the observation on which the restart was decided would be too old.
+    // Don't retry after a pause, because the observation behind this restart would then be too old.
     await this.#server.call({
       method: 'POST',
       path: `${pathOf(pod)}/eviction`,

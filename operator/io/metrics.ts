@@ -87,7 +87,7 @@ export class OperatorMetrics {
     this.#pools.set(`${namespace}/${cluster}`, pools)
   }
 
-  /** A cluster has these metrics only while its archiver is meant to run. */
+  /** Sets a cluster's backup metrics, which exist only while its archiver is meant to run. */
   setBackup(namespace: string, cluster: string, { backup, conditions }: ZkClusterStatus): void {
     const reason = conditions?.find(({ type }) => type === 'BackupHealthy')?.reason
     if (reason === undefined) this.condition.remove({ namespace, cluster, type: 'BackupHealthy' })

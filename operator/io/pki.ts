@@ -7,7 +7,7 @@ import { promisify } from 'node:util'
 import type { asn1 as asn1Types } from 'node-forge'
 import type { Certificate, CertificateRequest, KeyPair, Pki } from '../ports/pki.ts'
 
-/** A CA's key is in use for years, and a member's key for months. */
+/** The key sizes. A CA's key is in use for years, and a member's key for months. */
 const KEY_BITS = { authority: 3072, member: 2048 } as const
 const DNS_NAME = 2
 const SHA256_WITH_RSA = '1.2.840.113549.1.1.11'
@@ -57,7 +57,7 @@ function readOne(pem: string): Certificate | undefined {
   }
 }
 
-/** Without `authority`, the certificate signs itself. */
+/** Creates a key and a certificate. Without `authority`, the certificate is self-signed. */
 async function create(
   { name, fromMs, untilMs }: CertificateRequest,
   extensions: readonly object[],

@@ -20,7 +20,10 @@ const UNANSWERED: readonly ZkErrorCode[] = [
   'closing',
 ]
 
-/** Rejects when the outcome is unknown: the connection broke, or no answer came in time. */
+/**
+ * Sends the reconfiguration. Rejects if its outcome is unknown, because the connection broke or no
+ * answer came in time.
+ */
 export async function reconfigure(
   host: string,
   port: number,
@@ -42,8 +45,8 @@ export async function reconfigure(
 }
 
 /**
- * A leader that removed itself closes its connections, and may never accept another one. The change
- * is committed nevertheless.
+ * Syncs, and ignores a lost connection. A leader that removed itself closes its connections, and
+ * may never accept another one. The change is committed nevertheless.
  */
 async function sync(client: ZkClient): Promise<void> {
   const lost = new AbortController()

@@ -29,10 +29,13 @@ import {
 import { asSuperUser } from './reconfig-session.ts'
 
 const SESSION_MS = 10_000
-/** A large subtree must not delay a new password for longer. */
+/** How long one pass may spend deleting, so that a large subtree doesn't delay a new password. */
 const DELETE_MS = 10_000
 
-/** For parents and quotas. Libraries read each parent of a path that they create. */
+/**
+ * The ACL of parents and quotas. It allows reading, because libraries read each parent of a path
+ * that they create.
+ */
 const READ_ONLY: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.read }]
 
 export class TreeClient implements TreeApi {
@@ -45,7 +48,7 @@ export class TreeClient implements TreeApi {
   open(host: string, credentials: Credentials): TreeSession {
     const options = { ...asSuperUser(credentials), sessionTimeoutMs: SESSION_MS }
     let client: Promise<ZkClient> | undefined
-    /** After one time-out, further calls fail at once. */
+    /** Set after the first timeout, so that further calls fail at once. */
     let lost: TreeError | undefined
     const run = async <T>(work: (zk: ZkClient) => Promise<T>): Promise<T> => {
       if (lost !== undefined) throw lost
@@ -75,7 +78,10 @@ export class TreeClient implements TreeApi {
   }
 }
 
-/** The data of a quota's folder. It tells a tenant's quota from that of a deleted ZkNode. */
+/**
+ * The data that marks the folder of a tenant's quota, to distinguish it from that of a deleted
+ * ZkNode.
+ */
 const OF_TENANT = 'tenant'
 
 async function setTenantQuota(
@@ -113,7 +119,10 @@ async function setQuota(
   return usage && { znodes: usage.count, bytes: usage.bytes }
 }
 
-/** No client may change limits or usage, or add a quota below, which would hide this one. */
+/**
+ * Sets a quota and protects it. No client may change its limits or usage, or add a quota below that
+ * would hide it.
+ */
 async function reconcileQuota(
   zk: ZkClient,
   folder: string,
@@ -151,7 +160,7 @@ async function hasAcl(zk: ZkClient, path: string, acl: readonly Grant[]): Promis
   return isSame((await unless('noNode', zk.getAcl(path)))?.acl ?? [], acl)
 }
 
-/** Members drop repeated entries. */
+/** Whether two ACLs are equal, ignoring repeated entries, which members drop. */
 function isSame(a: readonly Grant[], b: readonly Grant[]): boolean {
   const textOf = (acl: readonly Grant[]): string =>
     [...new Set(acl.map(({ scheme, id, perms }) => JSON.stringify([scheme, id, perms])))].join()
@@ -178,7 +187,10 @@ async function remove(
   return true
 }
 
-/** They count against the tenant's quota, and their ACL lets no tenant delete them. */
+/**
+ * Removes empty parents, because they count against the tenant's quota and their ACL doesn't let
+ * the tenant delete them.
+ */
 async function removeParents(zk: ZkClient, path: string, tops: readonly string[]): Promise<void> {
   const isBelowTop = (at: string): boolean =>
     !tops.includes(at) && tops.some(top => isWithin(at, top))

@@ -91,8 +91,8 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
           if (edits?.isEdit(type, object) === false) return
           if (source.applicationsOf) options.onApplications(...source.applicationsOf(object))
           const cluster = source.clusterOf?.(object)
-          // Deleted clusters too: a reconciliation may be in progress, and the next one
-          // finds no cluster.
+          // Queue deleted clusters too, because a reconciliation may be in progress and the next
+          // one must find the cluster gone.
           if (cluster !== undefined) onCluster(object.metadata.namespace, cluster)
         },
         signal,

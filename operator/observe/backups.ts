@@ -23,7 +23,10 @@ interface Ports {
   readonly ensemble: EnsembleApi
 }
 
-/** None if the kind is not installed, or with the permissions of an older version. */
+/**
+ * Lists a cluster's ZkBackups. The list is empty if the kind isn't installed, or if the operator
+ * has the permissions of an older version.
+ */
 export async function observeBackupRequests(
   kube: KubeApi,
   namespace: string,
@@ -37,8 +40,8 @@ export async function observeBackupRequests(
 }
 
 /**
- * `known`: the cluster's other objects. Its ServiceAccount for backups is never deleted, so a
- * cluster without that needs no further request.
+ * Observes the backups. `known` has the cluster's other objects. Its ServiceAccount for backups is
+ * never deleted, so a cluster without that needs no further request.
  */
 export async function observeBackups(
   ports: Ports,
@@ -73,7 +76,7 @@ function createdMs({ metadata }: LiveObject): number {
   return parseTime(metadata.creationTimestamp) ?? 0
 }
 
-/** A pod that lacks a Secret says so only in an event. */
+/** Returns why a pod isn't running. If it lacks a Secret, only an event says so. */
 async function notRunningReason(kube: KubeApi, pod: LiveObject): Promise<string | undefined> {
   const isPending = textAt(pod, 'status', 'phase') === 'Pending'
   return (
@@ -143,7 +146,7 @@ function hasRestored(pod: LiveObject): boolean {
   return exitCode === 0 || textAt(pod, 'status', 'phase') === 'Succeeded'
 }
 
-/** The report of `zk restore`. It is lost if the pod was deleted. */
+/** Parses the report of `zk restore`, which is lost if the pod was deleted. */
 function resultIn(message: string | undefined): RestoreStatus {
   let report: Json
   try {

@@ -1,4 +1,7 @@
-/** Reads the two Secrets of the member TLS that the operator manages. Private keys stay here. */
+/**
+ * Reads the two Secrets of the member TLS that the operator manages. Private keys never leave this
+ * module.
+ */
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf } from '../api/read.ts'
@@ -10,7 +13,10 @@ import type { CertificateSecret, ObservedCertificates, PodSetup } from '../ports
 import type { Pki } from '../ports/pki.ts'
 import { readObject } from './stateful-sets.ts'
 
-/** Undefined if the operator doesn't manage the certificates of this cluster. */
+/**
+ * Reads the certificates, or returns undefined if the operator doesn't manage those of this
+ * cluster.
+ */
 export async function observeCertificates(
   { kube, pki }: { readonly kube: KubeApi; readonly pki: Pki },
   { meta: { namespace, name }, spec }: ZkCluster,

@@ -14,8 +14,8 @@ import { newestWarning } from './refusals.ts'
 import { readClaim } from './stateful-sets.ts'
 
 /**
- * Sorted by ordinal. An ephemeral cluster ignores the claims of an earlier cluster: it does not
- * use their data, and does not decide what happens to them.
+ * Reads the voters' claims, sorted by ordinal. An ephemeral cluster ignores the claims of an
+ * earlier cluster: it does not use their data, and does not decide what happens to them.
  */
 export async function observeClaims(
   kube: KubeApi,
@@ -37,8 +37,8 @@ export async function observeClaims(
 }
 
 /**
- * A StorageClass of the spec that some claims lack, and that does not exist. Undefined also if the
- * operator may not read classes.
+ * Returns a StorageClass that the spec asks for but that doesn't exist. The result is also
+ * undefined if the operator may not read classes.
  */
 export async function observeStorageClasses(
   kube: KubeApi,
@@ -59,8 +59,9 @@ export async function observeStorageClasses(
 const GROWS = ['FileSystemResizePending', 'Resizing'] as const
 
 /**
- * After some errors, such as a full storage pool, a driver may keep trying. Kubernetes reports
- * those only as events: the resizer about the claim, the kubelet about the pod.
+ * Finds out why claims don't grow. After some errors, such as a full storage pool, a driver may
+ * keep trying. Kubernetes reports those only as events: the resizer about the claim, the kubelet
+ * about the pod.
  */
 async function observeExpansion(
   kube: KubeApi,

@@ -12,7 +12,9 @@ const TAINTS: readonly string[] = [
   'cloud.google.com/impending-node-termination',
 ]
 
-/** This program has a separate taint for each cause. */
+/**
+ * The prefix of the taints of AWS's termination handler, which has a separate taint for each cause.
+ */
 const TAINT_FAMILY = 'aws-node-termination-handler/'
 
 export function isClosing(node: unknown): boolean {

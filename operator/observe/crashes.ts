@@ -3,7 +3,10 @@ import type { Json } from '../api/crd.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 
-/** A single restart is no loop: a power failure or a short lack of memory may have caused it. */
+/**
+ * A single restart isn't a loop, because a power failure or a brief lack of memory may have caused
+ * it.
+ */
 const RESTARTS_MIN = 2
 
 /** A container that ran longer did not fail at startup. Kubelets reset their back-off then, too. */
@@ -16,7 +19,7 @@ export function containerStatuses(pod: unknown): readonly Json[] {
   return ['initContainerStatuses', 'containerStatuses'].flatMap(key => listAt(pod, 'status', key))
 }
 
-/** When a container of this pod last ended; undefined: none is in a crash loop. */
+/** When a container of this pod last ended, or undefined if none is in a crash loop. */
 export function crashedMs(pod: unknown): number | undefined {
   // The containers of a deleted pod end with any exit code.
   if (textAt(pod, 'metadata', 'deletionTimestamp') !== undefined) return undefined
@@ -27,7 +30,8 @@ export function crashedMs(pod: unknown): number | undefined {
 }
 
 /**
- * Kubelets report a back-off from the second failure on, but not while the container runs again.
+ * Whether a container is in a crash loop. Kubelets report a back-off from the second failure on,
+ * but not while the container is running again.
  */
 export function isLooping(status: unknown): boolean {
   if (textAt(status, 'state', 'waiting', 'reason') === 'CrashLoopBackOff') return true
@@ -44,7 +48,10 @@ function lastEnd(status: unknown): unknown {
   return objectAt(status, isEnded ? 'state' : 'lastState', 'terminated')
 }
 
-/** Exit codes above 128 come from signals, and 255 from a node that has restarted. */
+/**
+ * Whether a container failed by itself. Exit codes above 128 come from signals, and 255 from a node
+ * that has restarted.
+ */
 function isOwnFailure(end: unknown): boolean {
   const code = numberAt(end, 'exitCode') ?? 0
   return (code > 0 && code <= 128) || textAt(end, 'reason') === 'OOMKilled'

@@ -7,7 +7,9 @@ export function serverContainer(pod: unknown): Json | undefined {
   return containers.find(each => textAt(each, 'name') === 'zookeeper') ?? containers[0]
 }
 
-/** A value that comes from elsewhere is empty. */
+/**
+ * Reads the server container's variables. A value that comes from a reference is returned as empty.
+ */
 export function serverVariables(pod: unknown): ReadonlyMap<string, string> {
   const variables = listAt(serverContainer(pod), 'env')
   return new Map(variables.map(each => [textAt(each, 'name') ?? '', textAt(each, 'value') ?? '']))

@@ -13,7 +13,7 @@ import type { ZkCluster } from '../api/objects.ts'
 import { isOldMember } from '../migration/desired.ts'
 import type { Observed, ObservedMember } from '../ports/observed.ts'
 
-/** `recorded`: the configuration that the operator followed last; undefined: there is none. */
+/** Judges the leaders. `recorded` is the configuration that the operator last followed, if any. */
 export function judgeLeaders(
   cluster: ZkCluster,
   members: readonly ObservedMember[],
@@ -33,7 +33,8 @@ export function judgeLeaders(
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
   const committed = chosen.length === 1 ? chosen[0]?.config : undefined
-  // Two leaders whose quorums overlap are a change of leader: one of them commits nothing.
+  // Two leaders whose quorums overlap are only a change of leader, because one of them can't commit
+  // anything.
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )

@@ -16,7 +16,10 @@ export function readAuth(pod: unknown): AuthStage | undefined {
   return AUTH_STAGES.find(each => each === said)
 }
 
-/** Undefined without `spec.auth`, and until the Secret is written for this ZkCluster. */
+/**
+ * Reads the state of the logins. It is undefined without `spec.auth`, and until the Secret has been
+ * written for this ZkCluster.
+ */
 export async function observeLogins(
   kube: KubeApi,
   { meta: { namespace, name, uid }, spec }: ZkCluster,
@@ -38,7 +41,10 @@ export async function observeLogins(
   }
 }
 
-/** The user of a tenant is named `<namespace>/<name>`. Namespaces that can't be read are skipped. */
+/**
+ * Finds the users whose ZkUser is gone. The user of a tenant is named `<namespace>/<name>`.
+ * Namespaces that can't be read are skipped.
+ */
 async function deletedUsers(
   kube: KubeApi,
   clusterNamespace: string,

@@ -3,7 +3,7 @@ import { conditionOf, listAt, textAt } from '../api/read.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 
-/** The id of ordinal 0, from a pod or a template. NaN if it is not that of a member. */
+/** Reads the id of ordinal 0 from a pod or a template. Returns NaN if the pod isn't a member. */
 export function readFirstId(pod: unknown): number {
   const variables = listAt(pod, 'spec', 'containers').flatMap(each => listAt(each, 'env'))
   const variable = variables.find(each => textAt(each, 'name') === 'ZK_POD_FIRST_ID')
@@ -11,8 +11,8 @@ export function readFirstId(pod: unknown): number {
 }
 
 /**
- * Uses the address, so that no call waits for DNS. Another pod may have that address by now, so a
- * member with an unexpected id is ignored.
+ * Queries a member at its pod's address, so that no call waits for DNS. Another pod may have that
+ * address by now, so a member with an unexpected id is ignored.
  */
 export async function askMember(
   { ensemble }: { readonly ensemble: EnsembleApi },

@@ -51,7 +51,10 @@ interface ObservePorts {
 /** Kinds of which the operator only needs the hash. */
 const APPLIED_KINDS = ['account', 'service', 'configMap', 'networkPolicy'] as const
 
-/** Undefined if the cluster does not exist. Rejects with KubeError if Kubernetes cannot be read. */
+/**
+ * Observes a cluster. Returns undefined if it doesn't exist, and rejects with KubeError if
+ * Kubernetes can't be read.
+ */
 export async function observe(
   ports: ObservePorts,
   namespace: string,
@@ -150,8 +153,8 @@ async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promis
 }
 
 /**
- * Undefined if the operator may not read them, for example with the permissions of
- * an older version.
+ * Reads the StatefulSets' revisions. Returns undefined if the operator may not read them, for
+ * example with the permissions of an older version.
  */
 async function observeRevisions(
   kube: KubeApi,
@@ -183,7 +186,7 @@ function mapOf(objects: readonly LiveObject[], named: readonly string[]): LiveOb
 
 /**
  * The zoo.cfg of the voters' template. While their StatefulSet is recreated, or a user has changed
- * its template, it is the newest one that a voter has. With another one, the voters would restart.
+ * its template, it is the newest one that a voter has. Any other choice would restart the voters.
  */
 function zooCfgOf(
   objects: readonly LiveObject[],
@@ -260,7 +263,10 @@ interface Node {
   readonly zone: string | undefined
 }
 
-/** An operator that is limited to one namespace may not read nodes. Then their state is unknown. */
+/**
+ * Reads the nodes of the pods. An operator that is limited to one namespace may not read nodes, and
+ * their state is then unknown.
+ */
 async function observeNodes(
   kube: KubeApi,
   names: ReadonlySet<string>,

@@ -14,7 +14,8 @@ import { readAuth } from './logins.ts'
 import { readClientTls, readKerberos, readMemberTls } from './tls.ts'
 
 /**
- * A pod without the answers of its member and its node. Undefined if it belongs to no known set.
+ * Reads a pod, without the answers of its member and its node. Returns undefined if it belongs to
+ * no known set.
  */
 export function readPod(
   object: LiveObject,
@@ -67,7 +68,10 @@ function isBeingRestored(pod: LiveObject): boolean {
   return !isOver && textAt(pod, 'status', 'phase') !== 'Running'
 }
 
-/** While a StatefulSet is recreated, its pods have no owner. Their names still show the set. */
+/**
+ * Derives the set from a pod's name, because pods have no owner while their StatefulSet is
+ * recreated.
+ */
 function setOfOrphan(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('-')))
 }
@@ -123,12 +127,12 @@ function containerProblem(status: Json): string | undefined {
   return withLastWords(reason, status)
 }
 
-/** For a container in a crash loop that happens to run now. */
+/** Describes a container that is in a crash loop but happens to be running now. */
 function crashText(status: Json): string | undefined {
   return isLooping(status) ? lastEndOf(status) : undefined
 }
 
-/** How a container that runs again has ended before. Undefined if it never has. */
+/** Describes how a running container ended the last time. Returns undefined if it never has. */
 export function lastEndOf(status: Json | undefined): string | undefined {
   const count = numberAt(status, 'restartCount') ?? 0
   if (status === undefined || count === 0) return undefined
@@ -141,7 +145,7 @@ function withLastWords(reason: string, status: Json): string {
   const before = objectAt(status, 'lastState', 'terminated')
   const last = textAt(ended, 'message') ?? textAt(before, 'message') ?? textAt(waiting, 'message')
   const code = numberAt(ended, 'exitCode') ?? numberAt(before, 'exitCode')
-  // A specific cause such as OOMKilled; the generic one is `Error`.
+  // Prefer a specific cause such as OOMKilled to the generic `Error`.
   const cause = textAt(before, 'reason') ?? 'Error'
   const how = cause === 'Error' || cause === reason ? '' : `, ${cause}`
   const exit = code === undefined ? '' : `${how}, exit code ${code}`

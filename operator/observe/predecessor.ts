@@ -36,7 +36,7 @@ export async function observePredecessor(
   }
 }
 
-/** Also those from ConfigMaps and Secrets. */
+/** The names of a pod's variables, including those from ConfigMaps and Secrets. */
 async function variableNames(kube: KubeApi, namespace: string, pod: unknown): Promise<string[]> {
   const found = [...serverVariables(pod).keys()]
   for (const source of listAt(serverContainer(pod), 'envFrom')) {

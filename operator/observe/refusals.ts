@@ -23,7 +23,7 @@ const MESSAGE_MAX = 1000
  */
 const MESSAGE = /^[Cc]reate (Claim \S+ )?Pod (\S+) in StatefulSet \S+ (failed error: |success)/
 
-/** Refusals by pod. The newest event about a pod counts. */
+/** Returns the refusals by pod. Only the newest event about a pod counts. */
 export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, string> {
   const newest = new Map<string, { readonly atMs: number; readonly refusal: string | undefined }>()
   for (const event of events) {
@@ -56,7 +56,10 @@ function timeOf(event: LiveObject): number {
   )
 }
 
-/** Returns no events if the operator may not read them. The cause is then unknown. */
+/**
+ * Reads an object's events. If the operator may not read them, there are none, and the cause stays
+ * unknown.
+ */
 async function eventsAbout(
   kube: KubeApi,
   { apiVersion, kind, metadata: { namespace, name, uid } }: LiveObject,
@@ -103,7 +106,10 @@ export async function observePending(
   return new Map(found.flat())
 }
 
-/** The newest event about these objects with this reason; undefined: none since `sinceMs`. */
+/**
+ * The newest event about these objects with this reason, or undefined if there was none since
+ * `sinceMs`.
+ */
 export async function newestWarning(
   kube: KubeApi,
   objects: readonly LiveObject[],
@@ -121,7 +127,10 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
   return textAt(newest, 'message')?.slice(0, MESSAGE_MAX)
 }
 
-/** Puts the claim's problem first. The scheduler's message about a missing volume says less. */
+/**
+ * Adds the warnings to a pod, with its claim's problem first, because the scheduler's message about
+ * a missing volume says less.
+ */
 export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
   const problems = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {
     const claim = names.claim(volume, pod.name)

@@ -8,7 +8,10 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed, ObservedObject } from '../ports/observed.ts'
 import { readObject } from './stateful-sets.ts'
 
-/** `needed`: keys of all objects. In a settled cluster, the lists had them all. */
+/**
+ * Looks up the objects that the lists lacked. `needed` has the keys of all objects, and in a
+ * settled cluster none is missing.
+ */
 export async function observeSameNamed(
   kube: KubeApi,
   observed: Observed,

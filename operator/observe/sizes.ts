@@ -5,8 +5,9 @@ import { parseQuantity } from '../api/quantity.ts'
 import type { ObservedClaim, ObservedStatefulSet } from '../ports/observed.ts'
 
 /**
- * Existing volumes keep their size. A volume never shrinks, so a default must not make it grow.
- * The size comes from the StatefulSet. While that is recreated, the smallest claim counts.
+ * Fills in the sizes. Existing volumes keep theirs. A volume never shrinks, so a default must not
+ * make it grow. The size comes from the StatefulSet. While that is recreated, the smallest claim
+ * counts.
  */
 export function withSizes(
   cluster: ZkCluster,

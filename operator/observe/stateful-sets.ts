@@ -47,7 +47,10 @@ function templateLabels(template: unknown): Labels | undefined {
   return Object.keys(labels).length === 0 ? undefined : labels
 }
 
-/** Comparing specs would not work: the API server adds defaults and rewrites fields. */
+/**
+ * Whether another client has edited an object, judging by its generation. Comparing specs wouldn't
+ * work, because the API server adds defaults and rewrites fields.
+ */
 function isEdited(object: LiveObject): boolean | undefined {
   if (!COUNTED_KINDS.includes(object.kind)) return false
   const known = annotationOf(object, Annotation.generation)
@@ -102,7 +105,7 @@ export function readService(object: LiveObject): ObservedService {
   }
 }
 
-/** Undefined if it is not a claim of a voter of this set. */
+/** Reads a claim. Returns undefined if it doesn't belong to a voter of this set. */
 export function readClaim(
   object: LiveObject,
   set: string,
@@ -148,9 +151,10 @@ export function readClaim(
 const SOURCES = ['volumeName', 'dataSource', 'dataSourceRef'] as const
 
 /**
- * Every claim that was created for a ZkCluster has the role label of a voter. A claim without it,
- * to which a user added the cluster label, comes from elsewhere. Its data counts, so an empty disk
- * beside it must not vote. It may get its volume only when its pod has a node.
+ * Returns where a claim's data comes from. Every claim that was created for a ZkCluster has the
+ * role label of a voter. A claim without it, to which a user added the cluster label, comes from
+ * elsewhere. Its data counts, so an empty disk beside it must not vote. It may get its volume only
+ * when its pod has a node.
  */
 function originOf(object: LiveObject): string | undefined {
   if (object.metadata.labels?.[Label.role] !== undefined) return undefined

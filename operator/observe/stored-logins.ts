@@ -6,28 +6,31 @@ import { textAt } from '../api/read.ts'
 export const STATE_KEY = 'state.json'
 
 export interface Login {
-  /** Of its ZkUser. */
+  /** The uid of the login's ZkUser. */
   readonly uid: string
   readonly name: string
   readonly password: string
   /** The first revision with this password. */
   readonly since: number
   readonly previous?: string | undefined
-  /** Paths between commas; absent: it is not confined. */
+  /** The user's subtrees, separated by commas. Absent if the user isn't confined. */
   readonly subtrees?: string | undefined
   /** The first revision with this value of `subtrees`. */
   readonly subtreesSince?: number
 }
 
 export interface Logins {
-  /** Members report it. It is the time of the last change, so it grows also in a new Secret. */
+  /**
+   * The revision that members report. It is the time of the last change, so it keeps growing even
+   * in a new Secret.
+   */
   readonly revision: number
   readonly placeholder: string
   readonly member: { readonly name: string; readonly password: string }
   readonly users: readonly Login[]
 }
 
-/** Undefined if the Secret is missing or damaged. */
+/** Reads the logins, or returns undefined if the Secret is missing or damaged. */
 export function storedLogins(secret: unknown): Logins | undefined {
   try {
     const found = JSON.parse(secretText(secret, STATE_KEY) ?? '') as Logins | null

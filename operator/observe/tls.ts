@@ -15,7 +15,8 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
 
 /**
- * `pod` is a pod or the template of a set. Undefined if members use plaintext between each other.
+ * Reads TLS between members from a pod or a set's template. Returns undefined if they use
+ * plaintext.
  */
 export function readMemberTls(pod: unknown): MemberTls | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.memberTls)
@@ -24,7 +25,10 @@ export function readMemberTls(pod: unknown): MemberTls | undefined {
   return stage === undefined || secretName === undefined ? undefined : { stage, secretName }
 }
 
-/** `pod` as above. Undefined if there is no TLS port for clients. */
+/**
+ * Reads the clients' TLS from a pod or a set's template. Returns undefined if there is no TLS port
+ * for clients.
+ */
 export function readClientTls(pod: unknown): ClientTls | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.clientTls)
   const clientAuth = CLIENT_AUTHS.find(each => each === said)
@@ -34,7 +38,10 @@ export function readClientTls(pod: unknown): ClientTls | undefined {
   return { secretName, clientAuth, plaintext }
 }
 
-/** `pod` as above. Undefined if it has no keytab from the operator. */
+/**
+ * Reads Kerberos from a pod or a set's template. Returns undefined if it has no keytab from the
+ * operator.
+ */
 export function readKerberos(pod: unknown): KerberosSetup | undefined {
   const krb5Conf = textAt(pod, 'metadata', 'annotations', Annotation.krb5Conf)
   const secretName = secretOf(pod, KEYTAB_VOLUME)
@@ -76,8 +83,8 @@ export async function observeSecrets(
 }
 
 /**
- * Kubernetes reports only as events that a pod waits for a Secret. Running pods have
- * their own copy.
+ * Adds a missing Secret as the problem of a waiting pod, which Kubernetes reports only as an event.
+ * Running pods have their own copy.
  */
 export function withSecrets(pod: ObservedPod, secrets: ReadonlyMap<string, unknown>): ObservedPod {
   const used = [pod.memberTls?.secretName, pod.clientTls?.secretName, pod.kerberos?.secretName]

@@ -1,6 +1,6 @@
 /**
  * The start over the claims of an Apache ensemble: spec.adoptFrom. The ZkCluster may be created
- * while the old ensemble still serves, so that mistakes show before its stop.
+ * while the old ensemble still serves, so that mistakes are reported before it is stopped.
  */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
@@ -17,7 +17,10 @@ import { quorumOf } from './gate.ts'
 import type { World } from './world.ts'
 import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
 
-/** No member has started yet, and no claim comes from a ZkCluster. A restore needs no claims. */
+/**
+ * Whether an adoption is still ahead, because no member has started and no claim comes from a
+ * ZkCluster. A restore needs no claims.
+ */
 function isAboutToAdopt(observed: Observed): boolean {
   const { cluster, claims, startList } = observed
   const { adoptFrom, restore, storage } = cluster.spec
@@ -37,7 +40,10 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
   return initialized === undefined && leftAt === undefined && restored === undefined
 }
 
-/** The old pods and claims to look for by name. Further claims show a larger ensemble. */
+/**
+ * The old pods and claims to look for by name. Additional claims reveal that the ensemble was
+ * larger.
+ */
 export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
   const { meta, spec } = observed.cluster
@@ -67,7 +73,10 @@ export const checkAdoptedClaims: Rule = world => {
   return settings === undefined ? refuseMovedLog(world) : refused('SettingsDiffer', settings)
 }
 
-/** Any init container counts as the remedy. Members check the files again before they write. */
+/**
+ * Reports claims whose files the members couldn't write. Any init container is accepted as the
+ * remedy, and members check the files again before they write.
+ */
 function permissionProblem({
   observed: { cluster, predecessor },
   desired,
@@ -110,7 +119,10 @@ function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string |
 
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
-/** The stale disk of a former server, or too few disks, could form a quorum without some writes. */
+/**
+ * Reports a wrong number of claims. The stale disk of a former server, or too few disks, could form
+ * a quorum that lacks some writes.
+ */
 function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec
   const unlabelled = [...sameNamed.values()].filter(each => each.kind === KINDS.claim.kind)
@@ -134,7 +146,7 @@ function missingClaimsProblem({ cluster: { meta, spec }, claims }: Observed): st
   return `there is no claim ${first} to adopt: ${way}`
 }
 
-/** The next steps of the user delete objects. None of them may take the claims along. */
+/** Reports claims that would be lost when the user deletes the old objects in the next steps. */
 function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
   const owned = claims.find(each => each.ownerUid !== undefined)
   if (owned !== undefined) {
@@ -150,7 +162,10 @@ function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
   return 'the way back would delete the claims: set storage.whenDeleted to Retain until the cluster is ready'
 }
 
-/** `needed`: the keys of all objects. A wait, unlike a refusal, ends soon after its cause. */
+/**
+ * Waits until the old ensemble has stopped. It is a wait rather than a refusal, so that it ends
+ * soon after its cause. `needed` has the keys of all objects.
+ */
 export function awaitOldEnsemble(
   observed: Observed,
   needed: readonly ObjectKey[],

@@ -14,7 +14,10 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
   return AUTH_STAGES.indexOf(auth)
 }
 
-/** The stage of new pods. A pod does not start without the Secret, so they wait for it. */
+/**
+ * The stage of new pods. A pod doesn't start without the Secret, so the stage doesn't advance until
+ * that exists.
+ */
 export function authOf(observed: Observed): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec
   const setups = setupsInUse(observed)
@@ -26,7 +29,7 @@ export function authOf(observed: Observed): AuthStage | undefined {
   return auth === undefined && rank === OFF ? undefined : AUTH_STAGES[rank]
 }
 
-/** The stage of passwords between members; undefined: they use none. */
+/** The stage of passwords between members, or undefined if they use none. */
 export function memberStage(stage: AuthStage | undefined): AuthStage | undefined {
   return stage === 'clients' ? undefined : stage
 }
@@ -38,7 +41,10 @@ const STAGE_TEXTS: Readonly<Record<AuthStage, string>> = {
   required: 'members require a password from each other',
 }
 
-/** Describes the stage of this round, after a comma; empty if the stage does not change. */
+/**
+ * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
+ * doesn't change.
+ */
 export function authRoundText(before: AuthStage = 'clients', next: AuthStage = 'clients'): string {
   return before === next ? '' : `, with which ${STAGE_TEXTS[next]}`
 }
@@ -51,7 +57,7 @@ const secretLacking: Rule = ({ observed: { cluster, logins } }) => {
   return logins.isForeign ? refused('NameTaken', message) : undefined
 }
 
-/** A new ensemble never runs without the log-ins that its spec asks for. */
+/** Waits for the logins, so that a new ensemble never runs without those that its spec asks for. */
 export const awaitLogins: Rule = world =>
   hasMembers(world.observed) ? undefined : secretLacking(world)
 

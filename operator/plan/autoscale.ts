@@ -39,7 +39,10 @@ const MESSAGES = {
 /** The reason stays `HighLoad` at first, because `AtMaximum` would warn of every short peak. */
 const HIGH_LOAD_AT_MAXIMUM = 'The load is above the target, but the pool has reached maxReplicas.'
 
-/** Percentiles of latency cover the last minute, so they show the effect of a step only then. */
+/**
+ * The wait after a step. Latency percentiles cover the last minute, so they only show its effect
+ * after that.
+ */
 const LATENCY_WINDOW_SECONDS = 60
 const LOOK_MS = { stepDue: 100, high: 5000, onDemand: 10_000 } as const
 
@@ -50,7 +53,10 @@ interface Situation {
   readonly group: ClientGroup
 }
 
-/** The timers restart unless a decision names them. The last step and its baseline are kept. */
+/**
+ * The autoscaler's decision. Its timers restart unless the decision includes them, while the last
+ * step and its baseline are always kept.
+ */
 interface Decision extends Pick<AutoscalingStatus, 'highSince' | 'lowSince' | 'lastStep'> {
   readonly reason: keyof typeof MESSAGES
   readonly baseline?: AutoscalingStatus['baseline']
@@ -73,7 +79,7 @@ export function dueStep(
   return { to, message: isNew ? `Starting with ${to} observers: ${why}.` : stepText(now, to, why) }
 }
 
-/** Undefined if the pool has no autoscaling. */
+/** The status of a pool's autoscaler, or undefined if it has none. */
 export function autoscalingStatus(
   observed: Observed,
   pool: ZkObservers,

@@ -51,7 +51,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
   if (old !== undefined) {
-    // Claims that were kept hold newer data than any backup.
+    // Claims that were kept hold newer data than any backup, so they are used instead.
     const isMeant =
       restore === undefined ||
       !isFixed(restore) ||
@@ -125,9 +125,9 @@ function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined
 }
 
 /**
- * The archiver keeps its image until all voters are ready with the new one, so that backups go on
- * if that image doesn't start. Its other settings can't wait: it must follow each round of a change
- * of TLS or SASL. Undefined: it gets the image of the voters' template.
+ * The archiver keeps its image until all voters are ready with the new one, so that backups
+ * continue if that image doesn't start. Its other settings can't wait: it must follow each round of
+ * a change of TLS or SASL. If the result is undefined, it gets the image of the voters' template.
  */
 function provenImage({ observed, desired }: World): string | undefined {
   const set = voterSetOf(observed)
@@ -140,7 +140,10 @@ function provenImage({ observed, desired }: World): string | undefined {
   return isRolledOut ? undefined : (observed.backups.archiver?.image ?? ready[0]?.image)
 }
 
-/** It starts when the ensemble exists, so it never archives a creation that starts over. */
+/**
+ * Starts the archiver once the ensemble exists, so that it never archives an attempt at creation
+ * that starts over.
+ */
 export const archiver: Rule = world => {
   const { observed, desired } = world
   const { name } = observed.cluster.meta
@@ -160,7 +163,10 @@ export const archiver: Rule = world => {
   return object && { step: 'remove', object, message: 'the spec no longer asks for backups' }
 }
 
-/** The condition BackupHealthy. Only an archiver that says so makes it True. */
+/**
+ * The condition BackupHealthy, which is True only if the archiver itself reports that it is
+ * healthy.
+ */
 export function backupHealth(
   observed: Observed,
 ): Pick<Condition, 'status' | 'reason' | 'message'> | undefined {
@@ -184,7 +190,10 @@ export function backupHealth(
   return { status: 'Unknown', reason: 'ArchiverUnheard', message: `the archiver ${what}` }
 }
 
-/** The last report stays while the archiver has none, so that its age shows. */
+/**
+ * The status of the backups. While the archiver is silent, its last report is kept so that users
+ * can see its age.
+ */
 export function backupStatus({ cluster, backups }: Observed): BackupStatus | undefined {
   if (cluster.spec.backup === undefined) return undefined
   const answer = backups.archiver?.answer

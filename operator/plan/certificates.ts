@@ -19,7 +19,10 @@ import { holderOf, listed, type Rule, refused, type World, wait } from './world.
 const BACKDATED_MS = 86_400_000
 /** A CA lasts as long as this many certificates, and is replaced after half of that time. */
 const AUTHORITY_LIFETIMES = 10
-/** Kubelets normally update a mounted Secret within two minutes. */
+/**
+ * How long members get to load a new Secret. Kubelets normally update a mounted one within two
+ * minutes.
+ */
 export const DELIVERY_MS = 300_000
 
 export const certificates: Rule = world => {
@@ -34,7 +37,10 @@ export const certificates: Rule = world => {
   return adopt(authority) ?? adopt(members) ?? followAuthority(world, authority.certificate)
 }
 
-/** The operator neither overwrites such a Secret nor lets members trust it. */
+/**
+ * Whether one of the Secrets belongs to something else. The operator neither overwrites such a
+ * Secret nor lets members trust it.
+ */
 export function hasForeignSecret(observed: Observed): boolean {
   const { authority, members } = observed.certificates ?? {}
   return [authority, members].some(each => each && holderOf(observed, each) !== 'own')
@@ -80,7 +86,7 @@ function newAuthority({ observed, desired }: World, why: string): Step {
   }
 }
 
-/** Backup tools restore Secrets without their owner. */
+/** Adopts a Secret without an owner, as backup tools restore them. */
 function adopt(secret: CertificateSecret | undefined): Step | undefined {
   if (secret === undefined || secret.controllerUid !== undefined) return undefined
   return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
@@ -120,7 +126,10 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
     : write({ create }, 'issuing a certificate for the members from the new CA')
 }
 
-/** After a third of the lifetime, so that the rest covers a long absence of the operator. */
+/**
+ * Whether a certificate is due for renewal. That is after a third of its lifetime, so that the rest
+ * covers a long outage of the operator.
+ */
 function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
   const issuedMs = fromMs + BACKDATED_MS
   return observed.nowMs - issuedMs >= Math.min(untilMs - issuedMs, lifetimeMs(observed)) / 3
@@ -128,7 +137,8 @@ function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
 
 /**
  * The members that may not have loaded the present Secret. One that is silent, or too old to report
- * its certificates, only gets time: a lost node must not prevent the replacement of a leaked CA.
+ * its certificates, is only waited for a limited time, because a lost node must not prevent the
+ * replacement of a leaked CA.
  */
 export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonly ObservedPod[] {
   const secret = certificates?.members
@@ -143,7 +153,10 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
   })
 }
 
-/** After the loss of both Secrets, a restarted voter can't join until the others have reloaded. */
+/**
+ * Waits for members to reload. After the loss of both Secrets, a restarted voter can't join until
+ * the others have done so.
+ */
 export const awaitCertificates: Rule = ({ observed }) =>
   waitFor(
     observed,

@@ -14,7 +14,7 @@ import {
   wantedClasses,
 } from './world.ts'
 
-/** Annotations that other tools have written stay. */
+/** Applies the spec's annotations to the claims, and keeps those that other tools have written. */
 export const annotateClaims: Rule = ({ observed }) => {
   const wanted = claimedVolumes(observed.cluster.spec)[0]?.annotations
   for (const claim of observed.claims) {
@@ -28,8 +28,9 @@ export const annotateClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Only a changed class makes voters move, and only the old claim templates show that change. So
- * the claims record it. Kept or adopted claims of another class stay as they are.
+ * Marks the claims that must move. Only a changed class makes voters move, and only the old claim
+ * templates show that change. So the claims record it. Kept or adopted claims of another class stay
+ * as they are.
  */
 export const markMoves: Rule = ({ observed }) => {
   if (!isTemplateOld(observed, 'storageClassName')) return undefined
@@ -50,7 +51,10 @@ function hasOtherClass({ cluster }: Observed, claim: ObservedClaim): boolean {
   return wanted !== undefined && claim.storageClassName !== wanted
 }
 
-/** Undefined if the claim has these annotations, or is being deleted. */
+/**
+ * Returns the change of a claim's annotations, or undefined if it already has them or is being
+ * deleted.
+ */
 function annotating(
   claim: ObservedClaim,
   annotations: Readonly<Record<string, string | null>>,
@@ -65,9 +69,9 @@ function annotating(
 }
 
 /**
- * Claim templates are immutable, so the set is recreated. That does not wait for a new voter,
- * because the class in the template may be why it does not start. Values that the API server has
- * refused on a claim never reach the templates.
+ * Recreates the StatefulSet with new claim templates, because those are immutable. That does not
+ * wait for a new voter, because the class in the template may be why it does not start. Values that
+ * the API server has refused on a claim never reach the templates.
  */
 export const renewClaimTemplates: Rule = world => {
   const { observed, desired, gate } = world
@@ -85,7 +89,10 @@ export const renewClaimTemplates: Rule = world => {
   }
 }
 
-/** Whether the claim templates differ from the spec: in this field, or in any beside the size. */
+/**
+ * Whether the claim templates differ from the spec in this field or, without one, in any field
+ * except the size.
+ */
 export function isTemplateOld(observed: Observed, field?: keyof ClaimSettings): boolean {
   const all = ['storageClassName', 'annotations', 'givenLabels'] as const
   const fields = field === undefined ? all : [field]

@@ -33,12 +33,15 @@ export function lastCondition({ cluster }: Observed, type: string): Condition | 
   return cluster.status.conditions?.find(each => each.type === type)
 }
 
-/** How long a condition has had its status; 0 without the condition. */
+/** How long a condition has had its status, or 0 if the condition is missing. */
 export function ageMs({ nowMs }: Observed, condition: Condition | undefined): number {
   return nowMs - (parseTime(condition?.lastTransitionTime) ?? nowMs)
 }
 
-/** The age of a time in a status. One far in the future is from an operator with another clock. */
+/**
+ * The age of a time in a status. A time far in the future comes from an operator with another
+ * clock.
+ */
 export function elapsedMs({ nowMs }: Observed, time: string): number {
   return Math.abs(nowMs - (parseTime(time) ?? 0))
 }

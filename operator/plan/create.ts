@@ -27,7 +27,10 @@ import {
   wait,
 } from './world.ts'
 
-/** Kubernetes deletes the objects that the cluster owns. Claims follow their retention policy. */
+/**
+ * Does nothing for a cluster that is being deleted. Kubernetes deletes the objects that it owns,
+ * and claims follow their retention policy.
+ */
 export const deleting: Rule = ({ observed }) =>
   observed.cluster.meta.isDeleting ? wait('Deleting', 'the cluster is being deleted') : undefined
 
@@ -43,7 +46,10 @@ export const credentials: Rule = ({ observed }) =>
         message: 'creating the credentials for reconfigurations',
       }
 
-/** The extras exist before the first member starts. Later, the rule `extras` updates them. */
+/**
+ * Creates the objects that members need. The extras are created too, before the first member
+ * starts, and the rule `extras` updates them later.
+ */
 export const foundation: Rule = ({ observed, desired }) => {
   const first = hasMembers(observed) ? [] : desired.extras
   return applyOutdated(observed, [...desired.foundation, ...first])
@@ -62,8 +68,8 @@ export const extras: Rule = ({ observed, desired }) => {
 }
 
 /**
- * The disks of an earlier ZkCluster with this name are deleted with it: no member
- * may start on them.
+ * Waits for the disks of an earlier ZkCluster with this name that are being deleted with it,
+ * because no member may start on them.
  */
 export const awaitEarlierCluster: Rule = ({ observed }) => {
   if (isInitialized(observed) || voterSetOf(observed) !== undefined) return undefined
@@ -76,8 +82,8 @@ export const awaitEarlierCluster: Rule = ({ observed }) => {
 }
 
 /**
- * Claims of an earlier attempt that never got a volume, because the class does not exist or has no
- * space left. They hold no data, and would block the new members too.
+ * Deletes the claims of an earlier attempt that never got a volume, because the class does not
+ * exist or has no space left. They hold no data, and would block the new members too.
  */
 export const deleteUnboundClaims: Rule = ({ observed }) => {
   if (hasMembers(observed)) return undefined
@@ -118,7 +124,10 @@ export const refuseMovedLog: Rule = ({ observed }) => {
   return refused('ClaimInTheWay', `${what}: ${way}, or delete all its claims and start again`)
 }
 
-/** Applying a template restarts no member: other rules replace the pods one by one. */
+/**
+ * Applies the voters' StatefulSet. That restarts no member, because other rules replace the pods
+ * one by one.
+ */
 export const voterSet: Rule = ({ observed, desired }) => {
   const set = voterSetOf(observed)
   if (set?.isDeleting === true)
@@ -150,9 +159,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Over existing disks or pods, the set starts with the earlier number of voters, whatever the
- * spec says. Around running pods, a voter may be missing together with its disk, but the
- * others still list it.
+ * The replicas of a new StatefulSet. With existing disks or pods, that is the earlier number of
+ * voters, whatever the spec says. If pods are running, a voter may be missing together with its
+ * disk, but the others still list it.
  */
 function firstReplicas(observed: Observed): number {
   const pods = voterPods(observed)
@@ -179,8 +188,8 @@ function knownOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * A voter with another id does not belong to the set. An administrator added it, and it
- * will be removed.
+ * The ordinals of the committed voters. A voter with another id was added by an administrator,
+ * doesn't belong to the set, and will be removed.
  */
 function votingOrdinals(observed: Observed): readonly number[] {
   const ordinals = knownVoters(observed).map(member => member.id - voterId(observed.cluster, 0))
@@ -188,9 +197,10 @@ function votingOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * Until the marker is written, the creation may start over, since no client had access yet. A
- * first leader only needs a quorum, but the operator waits for all voters: a member that misses
- * the first start has to join like any new one.
+ * Waits for the first quorum, and then marks the ensemble as created. Until the marker is written,
+ * the creation may start over, since no client had access yet. A first leader only needs a quorum,
+ * but the operator waits for all voters: a member that misses the first start has to join like any
+ * new one.
  */
 export const firstQuorum: Rule = ({ observed }) => {
   if (isInitialized(observed)) return undefined
@@ -236,7 +246,7 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
   return new Set(ids.filter(id => id > last && !present.has(id)))
 }
 
-/** Recreating the set loses its mark. */
+/** Marks the StatefulSet again, because recreating it loses its mark. */
 export const markSet: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined

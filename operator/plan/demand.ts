@@ -14,7 +14,7 @@ export interface ClientGroup {
   readonly size: number
 }
 
-/** The group of the cluster's Service comes first. */
+/** Returns the groups, starting with that of the cluster's Service. */
 export function clientGroups(observed: Observed): readonly [ClientGroup, ...ClientGroup[]] {
   const { meta, spec } = observed.cluster
   const all = observed.pools.filter(pool => !pool.meta.isDeleting)
@@ -47,7 +47,9 @@ export function isOnDemand({ spec: { autoscaling } }: ZkObservers): boolean {
   return (autoscaling?.targetUtilizationPercent ?? autoscaling?.connectionsPerMember) !== undefined
 }
 
-/** Undefined if the pool's own connections do not count. */
+/**
+ * The pool's target of connections per observer, or undefined if its own connections don't count.
+ */
 export function connectionsPerObserver(pool: ZkObservers): number | undefined {
   const { autoscaling } = pool.spec
   if (autoscaling === undefined) return undefined
@@ -74,7 +76,7 @@ export function readsOf(pods: readonly ObservedPod[]): number {
   return sum(loadsOf(pods), load => load.readsPerSecond)
 }
 
-/** The highest 99th percentile. Undefined if there were no reads. */
+/** The highest 99th percentile of read latency, or undefined if there were no reads. */
 export function readLatencyOf(pods: readonly ObservedPod[]): number | undefined {
   const latencies = pods.flatMap(pod => pod.answer?.readLatencyMs ?? [])
   return latencies.length === 0 ? undefined : Math.max(...latencies)
@@ -125,7 +127,10 @@ export function demandOf(
   return demands.sort((a, b) => b.percent - a.percent)[0]
 }
 
-/** Utilization may exceed its target by a tenth, as with a HorizontalPodAutoscaler. */
+/**
+ * Whether utilization exceeds its target by more than a tenth, the tolerance of a
+ * HorizontalPodAutoscaler.
+ */
 export function exceeds(percent: number, target: number | undefined): boolean {
   return target !== undefined && percent > target * 1.1
 }
@@ -136,7 +141,10 @@ export function isOverloaded({ pods, pools }: ClientGroup): boolean {
   return pools.some(({ spec }) => exceeds(highest, spec.autoscaling?.targetUtilizationPercent))
 }
 
-/** For `kubectl get`: the utilization, and each target of `pool` after its current value. */
+/**
+ * Describes the load for `kubectl get`, with the utilization and each of the pool's targets after
+ * its current value.
+ */
 export function loadText(group: ClientGroup, pool: ZkObservers | undefined): string | undefined {
   const limits = pool?.spec.autoscaling
   const own = pool === undefined ? [] : podsOf(group, pool)
@@ -154,7 +162,7 @@ export function loadText(group: ClientGroup, pool: ZkObservers | undefined): str
   return parts.length === 0 ? undefined : parts.join(', ')
 }
 
-/** 0 without items. */
+/** The mean, or 0 without items. */
 export function mean<T>(items: readonly T[], valueOf: (item: T) => number): number {
   return sum(items, valueOf) / Math.max(1, items.length)
 }

@@ -24,8 +24,9 @@ import {
 } from './world.ts'
 
 /**
- * A voter that serves and votes has its data, even if its claim is not marked: no listed voter
- * starts on an empty disk. The operator missed the mark when the voter joined.
+ * Marks the claim of a serving voter. A voter that serves and votes has its data, even if its claim
+ * is not marked: no listed voter starts on an empty disk. The operator missed the mark when the
+ * voter joined.
  */
 export const markServing: Rule = ({ observed }) => {
   if (!hasClaims(observed)) return undefined
@@ -43,7 +44,7 @@ function servesAsVoter(observed: Observed, { id, answer }: ObservedPod): boolean
   return answer?.isServing === true && answer.isVoting && isCommittedVoter(observed, id)
 }
 
-/** The claim is not known to hold data, or its data is older than its member's removal. */
+/** Whether the claim is not known to hold data, or its data is older than its member's removal. */
 export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
   return initialized === undefined || leftAt !== undefined
 }
@@ -86,14 +87,14 @@ export function lostDisks(observed: Observed): readonly ObservedPod[] {
   })
 }
 
-/** `zk-1 lost its disk`. */
+/** Names the voters that have lost their disks, as in `zk-1 lost its disk`. */
 export function lostText(pods: readonly { readonly name: string }[]): string {
   return `${listed(pods.map(pod => pod.name))} lost ${pods.length === 1 ? 'its disk' : 'their disks'}`
 }
 
 /**
- * Describes claims with data that were deleted while their voters run; undefined: there are none.
- * Kubernetes removes each one when its pod stops.
+ * Describes claims with data that were deleted while their voters run, if there are any. Kubernetes
+ * removes each one when its pod stops.
  */
 export function deletedClaims(observed: Observed): string | undefined {
   const pods = new Set(voterPods(observed).map(pod => pod.ordinal))
@@ -144,13 +145,16 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
   }
 }
 
-/** By then, a member that can follow a leader does so, unless it has much data to copy. */
+/**
+ * The time within which a member that can follow a leader does so, unless it has a lot of data to
+ * copy.
+ */
 const FOLLOWS_MS = 60_000
 
 /**
- * A member that answers may only lack a quorum, and the next quorum may need it. So without a
- * leader it gets more time. An ephemeral disk is lost with its pod: the others must serve without
- * it, or it must be the only one.
+ * Whether a pod is broken enough to restart. A member that answers may only lack a quorum, and the
+ * next quorum may need it. So without a leader it gets more time. An ephemeral disk is lost with
+ * its pod: the others must serve without it, or it must be the only one.
  */
 function isBroken(observed: Observed, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod
@@ -161,7 +165,10 @@ function isBroken(observed: Observed, pod: ObservedPod): boolean {
   return isSpare ? observed.nowMs - changedMs > FOLLOWS_MS : isLate(observed, pod)
 }
 
-/** One member changes at a time: wait for any that restarts, starts or stops. */
+/**
+ * Waits for any member that is restarting, starting or stopping, so that only one changes at a
+ * time.
+ */
 export const oneAtATime: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   const voters = voterPods(observed)
@@ -180,7 +187,7 @@ export const oneAtATime: Rule = ({ observed }) => {
     : wait('MemberStarting', `${unready.name} is not ready yet${problemSuffix(unready)}`)
 }
 
-/** The pod has been unready for longer than the spec allows. */
+/** Whether the pod has been unready for longer than the spec allows. */
 export function isLate(observed: Observed, pod: ObservedPod): boolean {
   const { progressDeadlineSeconds } = observed.cluster.spec.update
   return observed.nowMs - pod.changedMs > progressDeadlineSeconds * 1000

@@ -8,7 +8,8 @@ import { Annotation } from '../desired/labels.ts'
 import type { Observed } from '../ports/observed.ts'
 
 /**
- * For the whole cluster: `spec.restartedAt`, or the annotation that kubectl writes on other kinds.
+ * When a restart of the whole cluster was requested, by `spec.restartedAt` or by the annotation
+ * that kubectl writes on other kinds.
  */
 export function restartAsked(observed: Observed): string | undefined {
   const { meta, spec } = observed.cluster
@@ -17,7 +18,7 @@ export function restartAsked(observed: Observed): string | undefined {
   return later(known, later(spec.restartedAt, meta.annotations[Annotation.restartedAt]))
 }
 
-/** For each StatefulSet: `kubectl rollout restart`. */
+/** When `kubectl rollout restart` was last run for each StatefulSet. */
 export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
   // Sets come last. If the times cannot be compared, a set is newer than its pods.
@@ -29,7 +30,10 @@ export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   return restarts
 }
 
-/** The later time. Users may also write text that is no time; then the newer text counts. */
+/**
+ * Returns the later of two times. Users may also write text that isn't a time, in which case the
+ * newer text wins.
+ */
 function later(known: string | undefined, next: string | undefined): string | undefined {
   if (next === undefined) return known
   const [knownMs, nextMs] = [parseTime(known), parseTime(next)]

@@ -7,7 +7,9 @@ import { listed, type Rule, voterPods, wait } from './world.ts'
 
 export const awaitRestoredVoters: Rule = ({ observed }) => awaitRestore(voterPods(observed))
 
-/** Observers delay restarts, but no repair of a voter. */
+/**
+ * Waits for pods that are being restored. Observers delay restarts, but not the repair of a voter.
+ */
 export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.pods)
 
 function awaitRestore(pods: readonly ObservedPod[]): ReturnType<Rule> {

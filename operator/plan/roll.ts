@@ -172,7 +172,7 @@ export const reportHeldObservers: Rule = ({ observed }) => {
   )
 }
 
-/** Whether any member still has to restart. If not, an unready observer delays nothing. */
+/** Whether any member still has to restart. If none does, an unready observer holds nothing up. */
 function hasWork(observed: Observed): boolean {
   return observed.pods.some(pod => reasonToRestart(observed, pod) !== undefined)
 }

@@ -24,7 +24,9 @@ import { podsOf } from './demand.ts'
 import { fixedReplicas, problemOf, shortageIn, waitingForRoom } from './no-room.ts'
 import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world.ts'
 
-/** The pause before the next pod stops. The scheduler's back-off is up to ten seconds. */
+/**
+ * The pause before the next pod is stopped, because the scheduler's back-off is up to ten seconds.
+ */
 const STEP_MS = 15_000
 /** How long a step may take if a pod is slow to stop, or if it is the last step. */
 const PATIENCE_MS = 60_000
@@ -51,7 +53,7 @@ interface Workload {
   readonly name: string
   /** The number of its pods, within the limit of the current attempt. */
   readonly replicas: number
-  /** The same without the last pods, as far as they are waiting for room. */
+  /** The number of its pods, without the last ones if they are waiting for room. */
   readonly placed: number
   /** Running pods with a lower ordinal are never stopped. */
   readonly fixed: number
@@ -137,7 +139,10 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   })
 }
 
-/** In the order in which they give way. A dedicated pool has no other members to fall back on. */
+/**
+ * The workloads in the order in which they give way. A dedicated pool comes later, because its
+ * clients have no other members.
+ */
 function workloadsOf(observed: Observed): readonly Workload[] {
   const pools = observed.pools
     .toSorted((a, b) => Number(a.spec.dedicated) - Number(b.spec.dedicated))

@@ -15,7 +15,9 @@ import {
   readsOf,
 } from './demand.ts'
 
-/** The texts have no figures, because each change of a message would be a write of the status. */
+/**
+ * The messages contain no figures, because every change of a message causes a write of the status.
+ */
 export const OBSTACLES = {
   WriteHeavy:
     'Writes cause most of the load. Every member applies every write, so more observers would not help. Give the members more CPU, or find the writers with zk top.',
@@ -46,10 +48,16 @@ const SATURATED_PERCENT = 90
 const SLOW_FLUSH_MS = 500
 /** A member with this much CPU pressure notices late that a flush has ended. */
 const STARVED_PERCENT = 50
-/** If exempt clients send more of the requests, moving all the others brings too little relief. */
+/**
+ * If exempt clients send a larger share of the requests than this, moving all the others brings too
+ * little relief.
+ */
 const EXEMPT_PERCENT_MAX = 75
 
-/** A saturated member cannot show how much more its clients would ask for. */
+/**
+ * Whether a member is saturated, in which case its load doesn't show how much more its clients
+ * would ask for.
+ */
 export function isSaturated(percent: number): boolean {
   return percent >= SATURATED_PERCENT
 }
@@ -86,7 +94,10 @@ function isWriteHeavy({ percent, writePercent }: Demand): boolean {
   return writePercent > percent / 2
 }
 
-/** A step must achieve a quarter of what its size promises, unless the load has changed since. */
+/**
+ * Whether the last step was ineffective. A step must achieve a quarter of what its size promises,
+ * unless the load has changed since.
+ */
 function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
   const before = status.autoscaling?.baseline
   const now = demandOf(pods)

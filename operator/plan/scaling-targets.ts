@@ -15,7 +15,7 @@ import { BUSY_PERCENT, isSaturated } from './scaling-obstacles.ts'
 
 export interface Need {
   readonly target: 'connections' | 'utilization' | 'latency'
-  /** May lie outside `minReplicas` and `maxReplicas`. */
+  /** The number of replicas, which may be outside `minReplicas` and `maxReplicas`. */
   readonly replicas: number
   /** A clause with the figure and its target. */
   readonly why: string
@@ -23,14 +23,17 @@ export interface Need {
   readonly demand?: Demand | undefined
 }
 
-/** An observer goes only if the others stay this far below the target. That prevents flapping. */
+/**
+ * An observer is removed only if the others would stay below this share of the target, which
+ * prevents flapping.
+ */
 const SCALE_DOWN_SHARE = 0.85
 /** With this share of writes in the load, observers only add work for the leader. */
 const MOSTLY_WRITES = 0.8
 /** Below this fraction of the limit, latency no longer prevents a scale-down. */
 const LOW_LATENCY_SHARE = 0.5
 
-/** The largest need comes first. */
+/** Returns what each target needs, with the largest need first. */
 export function needsOf(group: ClientGroup, pool: ZkObservers): readonly Need[] {
   return [byUtilization, byGroupConnections, byOwnConnections, byLatency]
     .flatMap(need => need(group, pool) ?? [])

@@ -5,7 +5,10 @@ import { podName } from '../desired/names.ts'
 import type { Observed } from '../ports/observed.ts'
 import { voterSetOf } from './world.ts'
 
-/** A voter that doesn't answer keeps its last report, because its disk still holds the folders. */
+/**
+ * Lists the set-aside data. A voter that doesn't answer keeps its last report, because its disk
+ * still holds the folders.
+ */
 export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
   const set = voterSetOf(observed)
   const withDisk = observed.claims.flatMap(({ volume, ordinal, initialized }) =>

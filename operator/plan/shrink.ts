@@ -61,7 +61,9 @@ export function victim(
   return voterPods(observed).find(pod => pod.id === id) ?? { id, name }
 }
 
-/** A dead member may leave although it is not settled, if the others are settled without it. */
+/**
+ * Removes a dead voter. It needn't be settled itself, as long as the others are settled without it.
+ */
 export const shrinkDead: Rule = ({ observed }) => {
   const dead = victim(observed)
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
@@ -72,7 +74,9 @@ export const shrinkDead: Rule = ({ observed }) => {
   return reconfig(open, { leaving: [dead.id] }, message)
 }
 
-/** A recovery leaves former voters as observers. Those that the spec no longer wants must leave. */
+/**
+ * Removes former voters that a recovery has left as observers, if the spec no longer wants them.
+ */
 export const removeDemoted: Rule = ({ observed, gate: open }) => {
   if (!open.isSettled) return undefined
   const { cluster } = observed

@@ -3,7 +3,7 @@ import type { Observed } from '../ports/observed.ts'
 
 export const TWO_ENSEMBLES = 'TwoEnsembles'
 
-/** Undefined: the ensemble is not split. */
+/** Describes the split, or returns undefined if there is none. */
 export function splitText(observed: Observed): string | undefined {
   const witness = observed.pods.find(({ answer }) => answer?.split !== undefined)
   if (witness !== undefined && (observed.split?.length ?? 0) < 2) {

@@ -72,7 +72,7 @@ export function clusterStatus(
     ...defined({
       leader: leader?.name,
       version: versions.size === 1 ? version : undefined,
-      // The next leader is judged by it (observe/leaders.ts).
+      // The operator judges the next leader by this version (observe/leaders.ts).
       configVersion: committed ? hex(committed.version) : cluster.status.configVersion,
       dataSize: leastSize(observed, 'data'),
       logSize: leastSize(observed, 'log'),
@@ -97,7 +97,10 @@ export function clusterStatus(
   }
 }
 
-/** The port opens when the first member has restarted with TLS, not when the spec changes. */
+/**
+ * Whether the TLS port is open. That is the case once the first member has restarted with TLS, not
+ * when the spec changes.
+ */
 function isSecurePortOpen({ pods }: Observed, { desired }: Plan): boolean {
   const isWanted = desired.input.cluster.spec.tls?.clients !== undefined
   return isWanted && pods.some(pod => pod.isReady && pod.clientTls !== undefined)
@@ -191,7 +194,10 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
   }
 }
 
-/** Tools that wait for Ready after a change also wait for its restarts. */
+/**
+ * The condition Ready of a pool. It includes pending restarts, because tools that wait for Ready
+ * after a change expect that.
+ */
 function poolReadiness(
   observed: Observed,
   { step, desired }: Plan,

@@ -22,7 +22,7 @@ export interface PodRef {
   readonly isReady: boolean
 }
 
-/** A call of `shed_connections`. It runs beside the step of a pass. */
+/** A call of `shed_connections`. It runs in addition to the step of a pass. */
 export interface PodShed extends ShedRequest {
   readonly pod: string
   readonly address: string
@@ -41,7 +41,7 @@ type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
 
 /** A change of a Secret of managed TLS. Omitted fields keep their current values. */
 export interface CertificateChange {
-  /** Without a version, the Secret must not exist yet. */
+  /** The Secret to write. If no version is given, it must not exist yet. */
   readonly secret: { readonly name: string; readonly resourceVersion?: string }
   readonly annotations?: Labels
   /** A new key and certificate: for the members if `member` is given, and otherwise for a CA. */
@@ -53,7 +53,7 @@ export interface CertificateChange {
   readonly trusted?: readonly Certificate[]
 }
 
-/** `message` is a sentence for users. */
+/** An action, with a `message` that describes it to users in one sentence. */
 export type Step = Action & { readonly message: string }
 
 type Action =
@@ -69,7 +69,10 @@ type Action =
       readonly generations?: ReadonlyMap<string, number | undefined>
     }
   | { readonly step: 'remove'; readonly object: OwnObject }
-  /** Marks that these disks hold data of the ensemble; with `set`, that the ensemble exists. */
+  /**
+   * Marks that these disks hold data of the ensemble. With `set`, it also marks that the ensemble
+   * exists.
+   */
   | {
       readonly step: 'markInitialized'
       readonly claims: readonly ClaimRef[]
@@ -101,7 +104,10 @@ type Action =
       readonly leaving: readonly PeerId[]
       readonly ifVersion: bigint
     }
-  /** The history of `member` becomes that of the ensemble. `voters`: undefined keeps them. */
+  /**
+   * Makes the history of `member` that of the ensemble. If `voters` is undefined, they stay as they
+   * are.
+   */
   | {
       readonly step: 'recover'
       readonly member: PodRef
@@ -109,7 +115,7 @@ type Action =
       /** The member's own token for the state that was observed. */
       readonly token: string | undefined
     }
-  /** Null removes an annotation. */
+  /** Changes the annotations of a claim. Null removes an annotation. */
   | {
       readonly step: 'annotateClaim'
       readonly claim: ClaimRef
@@ -135,7 +141,9 @@ type Action =
   | {
       readonly step: 'releasePods'
       readonly set: { readonly name: string; readonly uid: string }
-      /** The set without any change. If it is refused by now, a new one would be refused too. */
+      /**
+       * The set as it is now. If the API server refuses even that, it would refuse a new one too.
+       */
       readonly present: Manifest
     }
   | {

@@ -29,7 +29,7 @@ import {
 
 export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
 
-/** The archiver stops last, so that it stores the last transactions. */
+/** Stops the cluster. The archiver stops last, so that it stores the last transactions. */
 export const stop: Rule = world => {
   const { observed } = world
   if (!observed.cluster.spec.stopped || stopBlocker(observed) !== undefined) return undefined
@@ -44,8 +44,8 @@ export const stop: Rule = world => {
 }
 
 /**
- * A deleted claim would disappear with its pod. The members of a migration may be the quorum of an
- * ensemble that others use.
+ * Returns why the cluster must not stop. A deleted claim would disappear with its pod, and the
+ * members of a migration may be the quorum of an ensemble that others use.
  */
 function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
@@ -59,7 +59,10 @@ export const reportHeldStop: Rule = ({ observed }) => {
   return message === undefined ? undefined : wait('Stopping', message)
 }
 
-/** Kubernetes applies a changed `whenDeleted` only to claims that have a pod. */
+/**
+ * Protects a claim before its pod stops, because Kubernetes applies a changed `whenDeleted` only to
+ * claims that have a pod.
+ */
 function keepClaim({ cluster, claims }: Observed): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
   if (claim === undefined || cluster.spec.storage.whenDeleted !== 'Retain') return undefined
@@ -70,7 +73,10 @@ function keepClaim({ cluster, claims }: Observed): Step | undefined {
   }
 }
 
-/** A pool keeps its `replicas`, which an autoscaler or Git may own. */
+/**
+ * Scales the StatefulSets to zero. A pool keeps its own `replicas`, which an autoscaler or Git may
+ * own.
+ */
 function scaleToZero({ observed, desired }: World): Step | undefined {
   const voters = voterSetOf(observed)
   // A new StatefulSet adopts pods that have lost theirs, and stops them.
@@ -98,7 +104,7 @@ export function stopFinding(observed: Observed): Finding {
   return { status: 'False', reason: 'Stopping', message }
 }
 
-/** Conditions that differ from those of a running ensemble: missing members are no fault. */
+/** The conditions of a stopped cluster, in which missing members aren't a fault. */
 export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string, Finding> {
   const found = new Map<string, Finding>()
   if (!isStopping(observed)) return found

@@ -43,7 +43,7 @@ export function keytabSecrets(
   return kerberos === undefined ? [] : [{ name: kerberos.secretName, keys: [KEYTAB_KEY] }]
 }
 
-/** Describes the first unusable Secret; undefined: all are usable. */
+/** Describes the first unusable Secret, or returns undefined if all are usable. */
 export function missingSecret(
   { secrets }: Observed,
   needed: readonly NeededSecret[],
@@ -85,7 +85,9 @@ export const secretMissing: Rule = ({ observed, desired }) => {
   return message === undefined ? undefined : refused('SecretMissing', message)
 }
 
-/** In a new cluster, cert-manager or another tool may still be creating the Secrets. */
+/**
+ * Waits for the Secrets of a new cluster, which cert-manager or another tool may still be creating.
+ */
 export const awaitSecrets: Rule = ({ observed, desired }) => {
   if (hasMembers(observed)) return undefined
   const message = secretProblem(observed, desired)
@@ -102,7 +104,7 @@ export function canStartAgain({ observed, desired }: World): boolean {
   return isOwn && missingPodSecret(observed, desired) === undefined
 }
 
-/** For rules that start or restart pods. */
+/** Wraps a rule that starts or restarts pods, so that it runs only if they can start. */
 export function whenPodsCanStart(rule: Rule): Rule {
   return world => (canStartAgain(world) ? rule(world) : undefined)
 }

@@ -1,7 +1,8 @@
 /** Compares image versions by their tags. */
 
 /**
- * `registry/name` and the numbers of a tag such as `v1.2.3-x`; undefined: the tag has no version.
+ * Splits an image into `registry/name` and the numbers of a tag such as `v1.2.3-x`. Returns
+ * undefined if the tag has no version.
  */
 function versionOf(
   image: string,

@@ -20,19 +20,26 @@ import {
   wait,
 } from './world.ts'
 
-/** If the volume's driver supports it, kubelets grow mounted file systems within seconds. */
+/**
+ * How long a mounted file system may take to grow. If the volume's driver supports that, kubelets
+ * do it within seconds.
+ */
 const ONLINE_GROWTH_MS = 120_000
 
-/** A claim that has requested more may not go back to exactly its volume's capacity. */
+/**
+ * A claim that has requested more can't go back to exactly its volume's capacity, so it requests
+ * this much more.
+ */
 const LEAST_MORE_BYTES = 2 ** 20
 
-/** A starting member is ready by then. */
+/** The time within which a starting member becomes ready. */
 const STARTS_MS = 60_000
 
 /**
- * A larger claim stops no member, so it waits for none: a full disk may be why a voter is down.
- * Claims of unready members grow first, all at once. The others follow one after another, in case
- * the driver fails. After a failure, only claims of voters that stay down are tried.
+ * Grows the claims. That stops no member, so this rule waits for none, and a full disk may be why a
+ * voter is down. Claims of unready members grow first, all at once. The others follow one after
+ * another, in case the driver fails. After a failure, only claims of voters that stay down are
+ * tried.
  */
 export const growClaims: Rule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -106,7 +113,7 @@ export const restartToGrow: Rule = ({ observed }) => {
   return { step: 'restartPod', pod, growing, reason: 'VolumeGrown', message }
 }
 
-/** Claim templates are immutable, so the set is recreated. */
+/** Recreates the StatefulSet with the new sizes, because claim templates are immutable. */
 export const recreateSet: Rule = ({ observed, desired, gate }) => {
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled) return undefined
@@ -133,7 +140,8 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
 }
 
 /**
- * Runs after all rules that need not wait: some storage takes hours to grow, and some never does.
+ * Waits for the volumes to grow. It runs after all rules that needn't wait, because some storage
+ * takes hours to grow, and some never does.
  */
 export const volumesGrown: Rule = ({ observed }) => {
   const stuck = expansionProblem(observed)
@@ -143,10 +151,10 @@ export const volumesGrown: Rule = ({ observed }) => {
   return wait('VolumeGrowing', `PVC ${growing.name} is being expanded to ${growing.requested}`)
 }
 
-/** Describes why volumes do not grow; undefined: they grow, or have grown. */
+/** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
 export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
-    // Kubelets go on trying after the spec has withdrawn the size.
+    // Kubelets keep trying after the spec has withdrawn the size.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
     const message = isTried ? stuckReason(observed, claim) : undefined
     return message === undefined ? [] : [{ claim, message }]
@@ -179,8 +187,9 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
 }
 
 /**
- * Each claim has its own time to grow, because claims grow one after another. If a user requested
- * the size on the claim itself, only the condition StorageHealthy shows a time.
+ * Since when a claim has been growing. Each claim has its own time, because claims grow one after
+ * another. If a user requested the size on the claim itself, only the condition StorageHealthy
+ * shows a time.
  */
 function growingSinceMs(
   observed: Observed,
@@ -201,7 +210,7 @@ export function smallClaims(observed: Observed): readonly ObservedClaim[] {
   })
 }
 
-/** The smallest capacity of these volumes; undefined: there are none. */
+/** The smallest capacity of these volumes, or undefined if there are none. */
 export function leastSize(observed: Observed, volume: ClaimVolume): string | undefined {
   const sizes = boundClaims(observed, volume).flatMap(claim => claim.capacityBytes ?? [])
   return sizes.length === 0 ? undefined : printQuantity(Math.min(...sizes))
@@ -214,12 +223,12 @@ function claimsInUse(observed: Observed, volume: ClaimVolume): readonly Observed
   )
 }
 
-/** Kubernetes refuses to resize a claim without a volume. */
+/** The claims that have a volume. Kubernetes refuses to resize any other. */
 function boundClaims(observed: Observed, volume: ClaimVolume): readonly ObservedClaim[] {
   return claimsInUse(observed, volume).filter(claim => claim.capacityBytes !== undefined)
 }
 
-/** The volume is smaller than the claim requests and than the spec says. */
+/** Whether the volume is smaller than both the claim's request and the spec. */
 export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean {
   const { capacityBytes, requested } = claim
   const size = claimedVolumes(cluster.spec).find(volume => volume.name === claim.volume)?.size
@@ -240,8 +249,8 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
 }
 
 /**
- * Why the next pod could not mount a volume; undefined: it could. A kubelet grows the file system
- * first, and as long as the driver refuses that, it starts no pod. The exception is
+ * Why the next pod could not mount a volume, or undefined if it could. A kubelet grows the file
+ * system first, and as long as the driver refuses that, it starts no pod. The exception is
  * FailedPrecondition, with which a driver asks for a restart.
  */
 export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
@@ -264,8 +273,8 @@ export function growingClaims(observed: Observed, pod: ObservedPod): readonly Ob
 }
 
 /**
- * Kubernetes reports that the file system waits for a restart even if the driver refused to grow
- * it, and repeats that from time to time.
+ * Whether the pod was already restarted for this size. Kubernetes reports that the file system
+ * waits for a restart even if the driver refused to grow it, and repeats that from time to time.
  */
 function wasRestarted(
   { restartedFor, requested }: ObservedClaim,

@@ -34,12 +34,14 @@ export function voterPods(observed: Observed): readonly ObservedPod[] {
   return observed.pods.filter(pod => pod.isVoter)
 }
 
-/** Members run or are about to start. The StatefulSet may be missing while it is recreated. */
+/**
+ * Whether members run or are about to start. The StatefulSet may be missing while it is recreated.
+ */
 export function hasMembers(observed: Observed): boolean {
   return voterSetOf(observed) !== undefined || voterPods(observed).length > 0
 }
 
-/** spec.stopped has taken effect: the voters' pods stop, or are gone. */
+/** Whether spec.stopped has taken effect, so that the voters' pods are stopping or gone. */
 export function isStopping(observed: Observed): boolean {
   const replicas = voterSetOf(observed)?.replicas ?? voterPods(observed).length
   return observed.cluster.spec.stopped && replicas === 0
@@ -50,8 +52,8 @@ export function isStopped(observed: Observed): boolean {
 }
 
 /**
- * The pod was made from an older template than its set has now. A template that the operator did
- * not write is no reason to restart a member.
+ * Whether the pod was made from an older template than its set has now. A template that the
+ * operator did not write is no reason to restart a member.
  */
 export function isStale(observed: Observed, pod: ObservedPod): boolean {
   const set = observed.sets.get(pod.set)
@@ -63,8 +65,8 @@ export function setGenerations({ sets }: Observed): ReadonlyMap<string, number |
 }
 
 /**
- * Why it is unknown which pods are outdated: Kubernetes has not processed the last template.
- * Undefined if it has.
+ * Returns a reason if Kubernetes hasn't processed the last template, so that it is unknown which
+ * pods are outdated.
  */
 export function unseenTemplate({ sets }: Observed): string | undefined {
   const set = [...sets.values()].find(each => each.revision === undefined && !each.isDeleting)
@@ -72,7 +74,7 @@ export function unseenTemplate({ sets }: Observed): string | undefined {
 }
 
 /**
- * The member's entry in the committed configuration; undefined: none, or no
+ * The member's entry in the committed configuration, or undefined if it has none or no
  * configuration is known.
  */
 export function committedMember(observed: Observed, id: PeerId): Member | undefined {
@@ -88,7 +90,7 @@ export function knownVoters({ committed, startList, migration }: Observed): read
   return votersOf(committed ?? parseMembership(startList ?? migration?.knownList ?? '', true))
 }
 
-/** During a migration: old members vote, or the voters are unknown. */
+/** Whether old members of a migration still vote, or the voters are unknown. */
 export function hasOldVoters(observed: Observed): boolean {
   const { migration } = observed
   if (migration === undefined) return false
@@ -110,13 +112,13 @@ export function claimsOf(observed: Observed, ordinal: number): readonly Observed
   return observed.claims.filter(claim => claim.ordinal === ordinal)
 }
 
-/** `data=fast,log=`: the mark of a claim whose voter has to move for this spec. */
+/** The mark for claims whose voters have to move under this spec, such as `data=fast,log=`. */
 export function wantedClasses({ cluster }: Observed): string {
   const volumes = claimedVolumes(cluster.spec)
   return volumes.map(each => `${each.name}=${each.storageClassName ?? ''}`).join(',')
 }
 
-/** The claim will be replaced by one of the spec's StorageClass (move.ts). */
+/** Whether the claim will be replaced by one of the spec's StorageClass (move.ts). */
 export function isMoving(observed: Observed, { annotations }: ObservedClaim): boolean {
   return annotations?.[Annotation.movesTo]?.split(' ').includes(wantedClasses(observed)) === true
 }
@@ -157,8 +159,9 @@ export function hasClaims(observed: Observed): boolean {
 }
 
 /**
- * Who has the name of an object that the operator applies: this cluster (or no object), an earlier
- * cluster or pool of the same name, whose objects Kubernetes will delete, or something else.
+ * Returns what owns the name of an object that the operator applies. That is this cluster (or no
+ * object), an earlier cluster or pool of the same name, whose objects Kubernetes will delete, or
+ * something else.
  */
 export function holderOf(
   { cluster, pools, objects, sameNamed }: Observed,
@@ -177,7 +180,9 @@ export function holderOf(
   return all.some(owner => shortKey(owner) === controller) ? 'earlier' : 'other'
 }
 
-/** Without objects that the operator must not touch: applying would take them over. */
+/**
+ * Filters out the objects that the operator must not touch, because applying would take them over.
+ */
 export function applicable(observed: Observed, objects: readonly Manifest[]): readonly Manifest[] {
   return objects.filter(object => holderOf(observed, keyOf(object)) === 'own')
 }
@@ -219,7 +224,7 @@ export function hasOldTemplate(observed: Observed, desired: Desired): boolean {
   return outdatedManifests(observed, [desired.voterSet(set.replicas, set.claimSizes)]).length > 0
 }
 
-/** Why Kubernetes refuses to create a missing pod of this set; undefined: no pod is refused. */
+/** Why Kubernetes refuses to create a missing pod of this set, or undefined if it refuses none. */
 export function refusedPod(observed: Observed, set: ObservedStatefulSet): string | undefined {
   const { refusedPods, pods } = observed
   for (let ordinal = 0; ordinal < set.replicas; ordinal++) {
@@ -234,13 +239,13 @@ export function refusedPod(observed: Observed, set: ObservedStatefulSet): string
   return undefined
 }
 
-/** `a, b and c`. */
+/** Joins words as `a, b and c`. */
 export function listed(parts: readonly string[]): string {
   if (parts.length < 2) return parts.join('')
   return `${parts.slice(0, -1).join(', ')} and ${parts[parts.length - 1]}`
 }
 
-/** Applies the objects that are outdated; undefined: none is. */
+/** Returns a step that applies the outdated objects, or undefined if there are none. */
 export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): Step | undefined {
   const objects = outdatedManifests(observed, wanted)
   if (objects.length === 0) return undefined
@@ -248,7 +253,7 @@ export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): 
   return { step: 'apply', objects, message: `applying ${what}` }
 }
 
-/** Changes the configuration that the gate has checked, and no later one. */
+/** Returns a reconfiguration of exactly the configuration that the gate has checked. */
 export function reconfig(
   { leader, committed }: OpenGate,
   { joining = [], leaving = [] }: Partial<Pick<Reconfiguration, 'joining' | 'leaving'>>,

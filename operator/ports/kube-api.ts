@@ -1,4 +1,6 @@
-/** The operator's port to Kubernetes. operator/io implements it, and the tests have a model. */
+/**
+ * The operator's interface to Kubernetes. operator/io implements it, and the tests have a model.
+ */
 import { textOfBase64 } from '../../lib/wire/base64.ts'
 import type { Kind } from '../api/kinds.ts'
 import type { JsonObject, Manifest, ObjectKey, ObjectRef } from '../api/manifest.ts'
@@ -33,13 +35,18 @@ export interface EventRecord {
   readonly message: string
 }
 
-/** All reads are live: the operator never uses a cache. All calls reject with KubeError. */
+/**
+ * The Kubernetes API. All reads are live, because the operator never uses a cache, and all failures
+ * are reported as KubeError.
+ */
 export interface KubeApi {
-  /** A cluster may use only Secrets that have its label (`guardPods`). */
+  /** If true, a cluster may use only the Secrets that have its label (`guardPods`). */
   readonly guardsPods?: boolean
-  /** Undefined if the object does not exist. */
+  /** Reads an object, or returns undefined if it doesn't exist. */
   get(key: ObjectKey): Promise<LiveObject | undefined>
-  /** `selector` is a label selector such as `a=b,c=d`; empty means all. */
+  /**
+   * Lists objects. `selector` is a label selector such as `a=b,c=d`, and an empty one selects all.
+   */
   list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]>
   /** Server-side apply with the operator's field manager. It wins conflicts. */
   apply(manifest: Manifest): Promise<void>
@@ -64,7 +71,7 @@ export interface KubeApi {
   remove(key: ObjectKey, only: Precondition, options?: RemoveOptions): Promise<void>
   /** Deletes a pod as a drain does: rejects with BudgetError if its budget is used up. */
   evict(pod: ObjectKey, only: Precondition): Promise<void>
-  /** Never rejects: a lost event must not fail a reconciliation. */
+  /** Records an event. It never rejects, because a lost event must not fail a reconciliation. */
   record(event: EventRecord): Promise<void>
   /** Events about exactly this object. Kubernetes keeps them for an hour. */
   eventsAbout(about: ObjectRef): Promise<readonly LiveObject[]>

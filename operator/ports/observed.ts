@@ -26,17 +26,17 @@ export interface ObservedObject {
   readonly uid: string
   /** Hash of the manifest that was last applied. */
   readonly applied: string | undefined
-  /** Its spec was edited since then; undefined: unknown. */
+  /** Whether its spec was edited since then, or undefined if that is unknown. */
   readonly isEdited: boolean | undefined
-  /** Counts the changes of its spec; undefined: its kind has no such counter. */
+  /** The number of changes to its spec, or undefined if its kind has no such counter. */
   readonly generation: number | undefined
-  /** `helm uninstall` leaves it. */
+  /** True if `helm uninstall` would leave the object in place. */
   readonly isKeptByHelm?: boolean
   /** Uid of its controller. */
   readonly controllerUid: string | undefined
-  /** The same as `Kind/name`. */
+  /** Its controller as `Kind/name`. */
   readonly controller: string | undefined
-  /** Its labels say that the operator made it. */
+  /** True if its labels say that the operator created it. */
   readonly isManaged: boolean
   /** The labels that a Secret has from `spec.labels`. */
   readonly givenLabels?: Labels
@@ -46,7 +46,7 @@ export interface ObservedObject {
 export interface Footprint {
   /** The sums over its containers, with keys such as `requests.cpu`. */
   readonly amounts: ReadonlyMap<string, number>
-  /** Equal for pods with the same node selector and affinity. */
+  /** A fingerprint that is equal for pods with the same node selector and affinity. */
   readonly nodeChoice: string
 }
 
@@ -62,13 +62,13 @@ export interface PodSetup {
   readonly affinity?: JsonObject | undefined
   /** ConfigMaps that it mounts. */
   readonly configMaps: readonly string[]
-  /** How it uses TLS between members; undefined: plaintext. */
+  /** How the pod uses TLS between members, or undefined for plaintext. */
   readonly memberTls: MemberTls | undefined
-  /** How it uses TLS with clients; undefined: not at all. */
+  /** How the pod uses TLS with clients, if at all. */
   readonly clientTls: ClientTls | undefined
-  /** How it uses Kerberos; absent: not at all. */
+  /** How the pod uses Kerberos, if at all. */
   readonly kerberos?: KerberosSetup | undefined
-  /** How it uses `spec.auth`; absent: not at all. */
+  /** How the pod uses `spec.auth`, if at all. */
   readonly auth?: AuthStage | undefined
 }
 
@@ -78,7 +78,7 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly revision: string | undefined
   /** Requested size by volume, from the claim templates. */
   readonly claimSizes: ReadonlyMap<string, string>
-  /** StorageClass and annotations by volume, from the same. */
+  /** The StorageClass and annotations of each volume, from the claim templates. */
   readonly claimSettings: ReadonlyMap<string, ClaimSettings>
   readonly isMarkedInitialized: boolean
   /** When the operator last made the set's controller retry to create pods. */
@@ -115,37 +115,45 @@ export interface ObservedPod extends PodSetup {
   readonly id: PeerId
   readonly isVoter: boolean
   readonly isReady: boolean
-  /** Since when it is ready or unready. */
+  /** When the pod last became ready or unready. */
   readonly changedMs: number
   readonly isTerminating: boolean
   readonly revision: string | undefined
   readonly address: string | undefined
   readonly node: string | undefined
   /**
-   * Its node accepts no new pods, or will soon be drained; undefined: the node could not be read.
+   * Whether its node accepts no new pods or will soon be drained. Undefined if the node couldn't be
+   * read.
    */
   readonly isNodeClosed: boolean | undefined
   /** Its node is known not to be ready. */
   readonly isNodeDown?: boolean
   readonly priority?: number
   readonly unscheduled?: Unscheduled
-  /** Zone of its node; undefined: the node has none, or could not be read. */
+  /** The zone of its node, or undefined if the node has none or couldn't be read. */
   readonly zone?: string | undefined
-  /** Address of its node for clients outside Kubernetes; undefined: the node could not be read. */
+  /**
+   * Address of its node for clients outside Kubernetes, or undefined if the node couldn't be read.
+   */
   readonly nodeAddress: string | undefined
   /** Uid of the Secret from which it got the operator's password digest. */
   readonly credentialsUid: string | undefined
-  /** Why it does not run, as Kubernetes reports it; undefined: it runs. */
+  /** Why the pod isn't running, as Kubernetes reports it. Undefined if it is running. */
   readonly problem: string | undefined
-  /** When one of its containers last ended; undefined: none is in a crash loop. */
+  /** When one of its containers last ended, or undefined if none is in a crash loop. */
   readonly crashedMs?: number | undefined
-  /** A backup tool fills its volumes, and would not fill those of another pod. */
+  /**
+   * True while a backup tool is filling the pod's volumes, which it wouldn't do for a replacement.
+   */
   readonly isBeingRestored?: boolean
-  /** It tells the cluster autoscaler which of its local volumes may be lost. */
+  /** True if the pod tells the cluster autoscaler which of its local volumes may be lost. */
   readonly namesDisposableVolumes?: boolean
-  /** The member's answer; undefined: it does not answer. */
+  /** The member's answer, or undefined if it doesn't answer. */
   readonly answer: MemberAnswer | undefined
-  /** Asked only of voters, and only without a leader, in a split, or while a member stays out. */
+  /**
+   * What the disk holds. Only voters are asked, and only without a leader, in a split, or while a
+   * member stays out.
+   */
   readonly disk?: DiskAnswer | undefined
   readonly old?: undefined
 }
@@ -167,23 +175,30 @@ export interface ObservedClaim extends ClaimSettings {
   readonly requested: string
   readonly capacityBytes: number | undefined
   /**
-   * Uid of the cluster whose data it holds, or `adopted` if the data comes from elsewhere;
-   * undefined: it is not known to hold data.
+   * Uid of the cluster whose data it holds, or `adopted` if the data comes from elsewhere.
+   * Undefined if the claim isn't known to hold data.
    */
   readonly initialized: string | undefined
   readonly leftAt: string | undefined
-  /** Uid of the StatefulSet with which it will be deleted; undefined: it stays. */
+  /**
+   * The uid of the StatefulSet with which the claim will be deleted, or undefined if it is kept.
+   */
   readonly ownerUid: string | undefined
-  /** It has the label `uid`, by which pravega's operator finds the claims to delete. */
+  /**
+   * True if the claim has the label `uid`, by which pravega's operator finds the claims to delete.
+   */
   readonly hasUidLabel?: boolean
-  /** Uid of the cluster that restored it from a snapshot; undefined: it started empty. */
+  /**
+   * The uid of the cluster that restored the claim from a snapshot, or undefined if it started
+   * empty.
+   */
   readonly restored: string | undefined
-  /** Name of that snapshot, or what stands for `spec.restore`. */
+  /** The name of that snapshot, or an identifier of `spec.restore`. */
   readonly restoredFrom: string | undefined
   readonly isDeleting: boolean
-  /** Since when the volume is larger than its file system; undefined: it is not. */
+  /** Since when the volume has been larger than its file system, or undefined if it isn't. */
   readonly resizePendingSinceMs: number | undefined
-  /** Why it does not grow, as its driver reports it; undefined: no error is known. */
+  /** Why the volume doesn't grow, if its driver has reported an error. */
   readonly growthError: string | undefined
   /** The size that the operator last requested, and when. */
   readonly askedFor: { readonly size: string; readonly atMs: number | undefined } | undefined
@@ -191,11 +206,11 @@ export interface ObservedClaim extends ClaimSettings {
   readonly restartedFor: { readonly size: string; readonly podUid: string } | undefined
 }
 
-/** The first port is the one for connect strings. */
+/** A Service. Its first port is the one for connect strings. */
 export interface ObservedService {
   readonly selector: JsonObject
   readonly isHeadless: boolean
-  /** The operator has applied it for `spec.extraServices`. */
+  /** True if the operator has applied it for `spec.extraServices`. */
   readonly isExtra: boolean
   readonly port: number | undefined
   readonly nodePort: number | undefined
@@ -204,26 +219,26 @@ export interface ObservedService {
 }
 
 export interface ObservedArchiver {
-  /** Includes a pod that is stopping. */
+  /** The archiver's pods, including one that is stopping. */
   readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node' | 'priority'>[]
   /** The image in its Deployment. */
   readonly image: string | undefined
   readonly address: string | undefined
-  /** Undefined: it does not answer. */
+  /** The archiver's status, or undefined if it doesn't answer. */
   readonly answer: ArchiverStatus | undefined
   /** Why it does not run, as Kubernetes reports it. */
   readonly problem: string | undefined
 }
 
 export interface ObservedRestore {
-  /** It has a pod, which may use the claim. */
+  /** True if the Job has a pod, which may be using the claim. */
   readonly hasPod: boolean
   /** The restore has succeeded, but a sidecar keeps its pod running. */
   readonly isLingering?: boolean
-  /** Undefined: it has not succeeded. */
+  /** The result, or undefined until the restore has succeeded. */
   readonly result: RestoreStatus | undefined
   readonly problem: string | undefined
-  /** Its last attempt has failed. */
+  /** True if the last attempt has failed. */
   readonly hasFailed: boolean
 }
 
@@ -236,7 +251,7 @@ export interface ObservedBackups {
 
 /** The Secret with the passwords of `spec.auth`. */
 export interface ObservedLogins {
-  /** It belongs to something else. */
+  /** True if the Secret belongs to something else. */
   readonly isForeign: boolean
   /** Hash of the `spec.auth` whose passwords and ACLs were last in force. */
   readonly applied: string | undefined
@@ -244,7 +259,10 @@ export interface ObservedLogins {
   readonly userNames: readonly string[]
   /** The revision that members report when they have loaded the Secret. */
   readonly revision?: number | undefined
-  /** Users that are still in the Secret although their ZkUser is gone. Read only while paused. */
+  /**
+   * Users that are still in the Secret although their ZkUser is gone. They are looked up only while
+   * the cluster is paused.
+   */
   readonly deletedUsers?: readonly string[]
 }
 
@@ -262,22 +280,25 @@ export interface CertificateSecret extends ObservedObject {
   readonly changedMs: number
 }
 
-/** A Secret that doesn't exist is undefined. */
+/** The Secrets of managed TLS. One that doesn't exist is undefined. */
 export interface ObservedCertificates {
   readonly authority: CertificateSecret | undefined
   readonly members: CertificateSecret | undefined
 }
 
 export interface ObservedMigration {
-  /** The record is stored, so members may have started beside the old ones. */
+  /** True once the record is stored, so that members may have started next to the old ones. */
   readonly hasBegun: boolean
   readonly record: MigrationRecord
   readonly old: OldEnsemble
-  /** `unknown`: they have the names of pods, but no StatefulSet could be read. */
+  /**
+   * What runs the old members. It is `unknown` if they have the names of pods, but no StatefulSet
+   * could be read.
+   */
   readonly workload: OldWorkload | 'unknown' | 'machines'
   /** The old members that the configuration lists. */
   readonly members: readonly OldMember[]
-  /** The server lines that are known, also without a leader; empty: none. */
+  /** The server lines that are known even without a leader, or '' if there are none. */
   readonly knownList: string
 }
 
@@ -289,7 +310,7 @@ export interface ObservedPredecessor {
   readonly maxBufferFlag: string | undefined
   /** The user of its servers. */
   readonly user: number
-  /** A claim whose volume ignores `fsGroup`; undefined: none is known to. */
+  /** A claim whose volume ignores `fsGroup`, if one is known. */
   readonly claimWithFixedOwner: string | undefined
 }
 
@@ -297,12 +318,14 @@ export interface ObservedPredecessor {
 export interface SplitLeader {
   readonly name: string
   readonly voters: readonly PeerId[]
-  /** The committed voters did not choose it, so it does not count as a leader. */
+  /**
+   * True if the committed voters didn't choose this leader, so that the operator doesn't follow it.
+   */
   readonly isStray: boolean
 }
 
 export interface Observed {
-  /** Absent: no migration is asked for, or it is over. */
+  /** Absent if no migration was asked for, or if it is over. */
   readonly migration?: ObservedMigration | undefined
   readonly predecessor?: ObservedPredecessor | undefined
   readonly nowMs: number
@@ -312,13 +335,13 @@ export interface Observed {
   readonly logins?: ObservedLogins | undefined
   /** Absent unless the operator manages the members' certificates. */
   readonly certificates?: ObservedCertificates | undefined
-  /** By `Kind/name`; StatefulSets too. */
+  /** The objects that the operator applies, including StatefulSets, by `Kind/name`. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /** Objects with a needed name but without the cluster's label, by `Kind/name`. */
   readonly sameNamed: ReadonlyMap<string, ObservedObject>
   readonly sets: ReadonlyMap<string, ObservedStatefulSet>
   readonly services: ReadonlyMap<string, ObservedService>
-  /** By set, then ordinal. */
+  /** The pods, sorted by set and then by ordinal. */
   readonly pods: readonly ObservedPod[]
   /** Why Kubernetes refuses to create missing pods, by name. */
   readonly refusedPods: ReadonlyMap<string, string>
@@ -329,9 +352,11 @@ export interface Observed {
   readonly missingClass?: string | undefined
   /** Existing Secrets for TLS, by name, with their non-empty keys. */
   readonly secrets: ReadonlyMap<string, ReadonlySet<string>>
-  /** ConfigMaps of templates that a StatefulSet can roll back to; undefined: unknown. */
+  /**
+   * ConfigMaps of templates that a StatefulSet can roll back to, or undefined if they are unknown.
+   */
   readonly keptConfigMaps: ReadonlySet<string> | undefined
-  /** Uid of the Secret with the operator's password; undefined: this cluster has none. */
+  /** Uid of the Secret with the operator's password, or undefined if this cluster has none. */
   readonly credentialsUid: string | undefined
   /** The present start list in the ConfigMap. */
   readonly startList: string | undefined

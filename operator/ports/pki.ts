@@ -1,4 +1,4 @@
-/** The operator's port to X.509. Keys and certificates are PEM text. */
+/** The operator's interface to X.509. Keys and certificates are PEM text. */
 
 export interface Certificate {
   readonly pem: string
@@ -20,9 +20,9 @@ export interface CertificateRequest {
 }
 
 export interface Pki {
-  /** Leaves out what isn't a certificate, because users can edit Secrets. */
+  /** Parses certificates. It skips anything that isn't one, because users can edit Secrets. */
   read(pem: string): readonly Certificate[]
-  /** False also if `key` isn't a key. */
+  /** Whether the key belongs to the certificate. It is also false if `key` isn't a valid key. */
   hasKey(certificate: Certificate, key: string): boolean
   isIssuedBy(certificate: Certificate, authority: Certificate): boolean
   createAuthority(request: CertificateRequest): Promise<KeyPair>

@@ -1,4 +1,4 @@
-/** The operator's port to the znodes, as the super user. */
+/** The operator's interface to the znodes, which it accesses as the super user. */
 import type { Credentials } from './ensemble-api.ts'
 
 export interface Grant {
@@ -8,7 +8,7 @@ export interface Grant {
   readonly perms: number
 }
 
-/** Hard limits; -1: none. */
+/** The hard limits of a quota, where -1 means no limit. */
 export interface Limits {
   readonly znodes: number
   readonly bytes: number
@@ -20,7 +20,7 @@ export interface Usage {
 }
 
 export class TreeError extends Error {
-  /** The member did not answer. Otherwise it has refused. */
+  /** True if the member didn't answer, and false if it refused. */
   readonly isUnanswered: boolean
 
   constructor(message: string, isUnanswered: boolean) {
@@ -30,25 +30,34 @@ export class TreeError extends Error {
   }
 }
 
-/** Every call can be repeated, writes only what differs, and rejects with TreeError. */
+/**
+ * A session with the leader. Every call can be repeated, writes only what differs, and reports
+ * failures as TreeError.
+ */
 export interface TreeSession {
   /** Creates the znode if necessary, and gives it this ACL. */
   ensure(path: string, acl: readonly Grant[]): Promise<void>
-  /** Returns the usage. Without limits, it removes a quota that the operator has set. */
+  /**
+   * Sets a quota and returns its usage. Without limits, it removes a quota that the operator has
+   * set.
+   */
   setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
-  /** The same for the top of a tenant. It creates that znode, and removes no quota of a ZkNode. */
+  /**
+   * Like `setQuota`, for the top of a tenant. It creates that znode, and never removes a ZkNode's
+   * quota.
+   */
   setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
    * Deletes a subtree and its quotas, and the empty parents that the operator has created below
-   * `tenantPaths`. False if a part is left for the next call.
+   * `tenantPaths`. Returns false if a part is left for the next call.
    */
   remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
-  /** For `/`, `/zookeeper` and `/zookeeper/quota`. */
+  /** Sets the ACL of `/`, `/zookeeper` and `/zookeeper/quota`. */
   setRootAcl(acl: readonly Grant[]): Promise<void>
   close(): void
 }
 
 export interface TreeApi {
-  /** The session connects at its first call. */
+  /** Opens a session, which connects at its first call. */
   open(host: string, as: Credentials): TreeSession
 }

@@ -3,7 +3,8 @@ import { canonical } from '../api/manifest.ts'
 import type { LiveObject } from './kube-api.ts'
 
 /**
- * Without this, the operator's own status update would trigger another reconciliation each time.
+ * Filters watch events. Without it, each of the operator's own status updates would trigger another
+ * reconciliation.
  */
 export class UserEdits {
   readonly #known = new Map<string, string>()

@@ -25,7 +25,7 @@ export interface PodFacts {
   readonly migration?: () => object
 }
 
-/** Undefined if there is no such page. */
+/** Returns the health page at a path, or undefined if there is none. */
 export function healthPage(
   path: string,
   view: Pick<
@@ -35,15 +35,16 @@ export function healthPage(
   pod: PodFacts | undefined,
 ): HealthPage | undefined {
   switch (path) {
-    // The process responds. True also without a quorum, since a restart would not help.
+    // The process is alive. That is true even without a quorum, because a restart wouldn't help.
     case '/live':
       return { status: 200, body: '{"live": true}\n' }
-    // It serves clients in a quorum. A read-only member does not count.
+    // The member serves clients as part of a quorum. A read-only member isn't ready.
     case '/ready': {
       const isReady = view.isServing() && view.mode() !== 'read-only' && !view.isWithdrawn()
       return { status: isReady ? 200 : 503, body: `{"ready": ${isReady}}\n` }
     }
-    // Also without a quorum: an administrator then needs to know which disk has the newest data.
+    // This page works without a quorum too, because an administrator then needs to know which disk
+    // has the newest data.
     case '/pod': {
       if (pod === undefined) return undefined
       const zxid = hex(view.lastProcessedZxid())

@@ -16,7 +16,7 @@ import { type AddressOptions, SYSTEM_DIALER, socketTransport } from './transport
 interface ElectionPortOptions extends AddressOptions, ElectionSettings {
   readonly auth: LinkAuth
   readonly listenOnAllIps: boolean
-  /** 0: no limit. */
+  /** How often binding the port is attempted, or 0 for no limit. */
   readonly portBindRetries: number
   readonly keepAlive: boolean
 }
@@ -34,7 +34,7 @@ export class ElectionPort extends ElectionLinks {
     this.#options = options
   }
 
-  /** Rejects if the port cannot be bound within the configured number of attempts. */
+  /** Opens the port. Rejects if it can't be bound within the configured number of attempts. */
   async start(events: NetworkEvents, lastSeen: () => Membership): Promise<void> {
     this.reportTo(events, lastSeen)
     const { portBindRetries, log } = this.#options

@@ -27,11 +27,12 @@ import type { LinkKerberos } from '../kerberos/member-tickets.ts'
 import type { LinkSecurity } from './link-security.ts'
 
 /**
- * `onReady` is called when the protocol may begin: at once without authentication, and never if
- * authentication fails. A failed connection is closed. The callee must then listen for data.
+ * Authenticates connections. `onReady` is called when the protocol may begin: at once without
+ * authentication, and never if authentication fails. A failed connection is closed. The callee must
+ * then listen for data.
  */
 export interface LinkAuth {
-  /** For a connection that this member has opened to the member at `host`. */
+  /** Authenticates a connection that this member has opened to the member at `host`. */
   opened(socket: Socket, host: string, onReady: () => void): void
   accepted(socket: Socket, onReady: () => void): void
 }
@@ -41,7 +42,7 @@ export const NO_AUTH: LinkAuth = {
   accepted: (_socket, onReady) => onReady(),
 }
 
-/** Connections that authenticate before their protocol begins. */
+/** Wraps the connections so that they authenticate before their protocol begins. */
 export function withAuth(security: LinkSecurity, auth: LinkAuth): LinkSecurity {
   return {
     open: (address, keepAlive, onReady) => {
@@ -57,7 +58,7 @@ export type PresentPasswords = () => Pick<QuorumSaslConfig, 'users' | 'login'> |
 
 interface SaslOptions {
   readonly sasl: Pick<QuorumSaslConfig, 'learnerRequired' | 'serverRequired' | 'users' | 'login'>
-  /** Replaces the passwords of `sasl` for each new connection. */
+  /** The current passwords, which replace those of `sasl` for each new connection. */
   readonly passwords?: PresentPasswords | undefined
   readonly kerberos?: LinkKerberos | undefined
   readonly isFipsMode: boolean
@@ -107,7 +108,10 @@ export class SaslAuth implements LinkAuth {
     this.#run(socket, new AcceptingExchange(side, sasl.serverRequired), onReady)
   }
 
-  /** The log already says why a ticket is missing. */
+  /**
+   * Runs the exchange once the ticket is there. A missing ticket isn't logged here, because the log
+   * already explains it.
+   */
   #runWithTicket(socket: Socket, opening: Promise<Opening>, onReady: () => void): void {
     const fail = ({ message }: Error): void => void socket.destroy(new Error(`SASL: ${message}`))
     const limit = setTimeout(

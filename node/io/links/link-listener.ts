@@ -1,4 +1,4 @@
-/** Listens for connections between members. It hands sockets over and does not own them. */
+/** Listens for connections between members. It passes each socket on, and doesn't keep it. */
 import { createServer, type Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { ANY_HOST, type HostPort, isLoopback } from '../../../lib/wire/config-string.ts'

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { lookupMember } from '../net/member-lookup.ts'
 
-/** Without `ip`, Node.js tries the addresses of the host in turn. */
+/** An address to connect to. Without `ip`, Node.js tries the host's addresses in turn. */
 export type LinkAddress = HostPort & { readonly ip?: string }
 
 export interface LinkSecurity {

@@ -1,6 +1,9 @@
-/** Below this speed (200 Mbit/s) a link takes longer to send a transfer than members to pack it. */
+/** Below this speed (200 Mbit/s), sending a transfer takes longer than compressing it. */
 const SLOW_BYTES_PER_MS = 25_000
-/** Shorter waits can also come from a busy event loop. */
+/**
+ * The speed is judged only after this much waiting, because shorter waits can also come from a busy
+ * event loop.
+ */
 const JUDGED_AFTER_MS = 50
 
 /** The speed of a link, as measured while its socket was full. */
@@ -8,7 +11,7 @@ export class LinkSpeed {
   #bytes = 0
   #waitedMs = 0
 
-  /** The socket took this long until it had accepted the bytes. */
+  /** Records how long the socket took to accept these bytes. */
   waited(bytes: number, ms: number): void {
     this.#bytes += bytes
     this.#waitedMs += ms

@@ -42,7 +42,7 @@ export class MemberNetwork extends QuorumLinks implements Network {
         ...both,
         maxFieldBytes: config.limits.maxBufferBytes + config.limits.maxBufferExtraBytes,
         observerMasterPort: quorum.observerMasterPort,
-        // Two ping intervals.
+        // This is two ping intervals.
         silentMs: config.tickTimeMs,
         isAlwaysPacked: quorum.compression === 'always',
         security: withAuth(security, auth),
@@ -83,7 +83,10 @@ export class MemberNetwork extends QuorumLinks implements Network {
     this.#election.keepOpen(to)
   }
 
-  /** For the test whether old members reach this one. */
+  /**
+   * The part of the election port with which a migration tests whether old members can reach this
+   * one.
+   */
   get election(): Pick<ElectionPort, 'askToCall' | 'callers'> {
     return this.#election
   }

@@ -7,15 +7,15 @@ export class MovingPorts {
   #ports: readonly MovingPort[]
   #isStopped = false
 
-  /** Binds no address before `follow`, except those in `opened`. */
+  /** Apart from the ports in `opened`, nothing is bound until `follow` is called. */
   constructor(options: MovingPortOptions, opened: readonly [HostPort, Listening][] = []) {
     this.#options = options
     this.#ports = opened.map(([address, current]) => new MovingPort(options, current, address))
   }
 
   /**
-   * Rejects if no address can be bound. One is enough to start; the others are
-   * retried without limit.
+   * Opens the ports, and rejects if none can be bound. One is enough to start, and the others are
+   * retried indefinitely.
    */
   static async open(
     options: MovingPortOptions,

@@ -37,7 +37,7 @@ interface QuorumLinksOptions extends AddressOptions, NetworkMemory {
   readonly observerMasterPort: number
   /** The leader sends data at least this often. */
   readonly silentMs: number
-  /** Histories are compressed on fast links, too. */
+  /** If true, histories are compressed even on fast links. */
   readonly isAlwaysPacked: boolean
   readonly log: Log
 }
@@ -98,7 +98,7 @@ export class QuorumLinks {
   }
 
   /**
-   * As `closeAll`, and waits briefly until the other sides have closed too. A process that exits
+   * Like `closeAll`, but waits briefly until the other sides have closed too. A process that exits
    * sooner resets its links, and a busy leader would lose the packet that hands the lease back.
    */
   async finish(): Promise<void> {
@@ -195,8 +195,8 @@ export class QuorumLinks {
   }
 
   /**
-   * Packets leave after all input of this turn of the event loop has been processed. So the
-   * packets for many clients and learners become one write per link.
+   * Sends the queued packets, normally after all input of this turn of the event loop has been
+   * processed. So the packets for many clients and learners become one write per link.
    */
   flush(isUrgent: boolean): void {
     if (this.#dirty.size === 0) return
@@ -287,7 +287,7 @@ export class QuorumLinks {
     link.socket.once('close', () => watch.cancel())
   }
 
-  /** The addresses at which a member accepts links; empty if it is not listed. */
+  /** The addresses at which a member accepts links, or none if it isn't listed. */
   #addresses(id: PeerId, port: LinkPort): readonly HostPort[] {
     const { observerMasterPort } = this.#options
     const addresses = memberOf(this.#membership, id)?.addresses ?? []
@@ -298,7 +298,8 @@ export class QuorumLinks {
 
   #makePorts(name: LinkPort): MovingPorts {
     const receive = this.#options.security.receiver(socket => {
-      // Any peer may connect here: its packets have a limited size, and it cannot fill the memory.
+      // Any peer may connect here, so its packets are limited in size to keep it from filling the
+      // memory.
       const link = this.#adopt(socket, undefined)
       this.#events?.onAccepted(link.id)
     })

@@ -25,7 +25,10 @@ import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
  * must reconnect. A member with little memory has a lower one.
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
-/** The same limit while a snapshot is sent, which may take long even if the learner reads fast. */
+/**
+ * The limit for unread data while a snapshot is being sent, which may take long even if the learner
+ * reads fast.
+ */
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */
 const PIECE_BYTES: number = 1 << 20
@@ -34,16 +37,16 @@ const OUTPUT_START_BYTES = 16_384
 const OUTPUT_KEEP_BYTES: number = 1 << 20
 
 interface OutputOptions {
-  /** Histories are compressed on fast links, too. */
+  /** If true, histories are compressed even on fast links. */
   readonly isAlwaysPacked: boolean
   /** See `NetworkMemory`. */
   readonly backlogBytes: () => number
 }
 
 interface OutputEvents {
-  /** A long transfer is making progress. */
+  /** Reports that a long transfer is making progress. */
   onProgress(): void
-  /** The link cannot continue and must be closed. */
+  /** Reports that the link can't continue and must be closed. */
   onStuck(reason: string): void
 }
 
@@ -63,9 +66,14 @@ export class QuorumOutput {
   readonly #backlogBytes: () => number
   readonly #speed = new LinkSpeed()
   #out = new Writer(OUTPUT_START_BYTES)
-  /** What precedes `#out` in the next write: the data of large packets, and the bytes between. */
+  /**
+   * The pieces that precede `#out` in the next write: the data of large packets, and the bytes
+   * between them.
+   */
   readonly #pieces: Uint8Array[] = []
-  /** Packets that wait; undefined: packets can be sent directly. */
+  /**
+   * The packets that are queued behind a transfer, or undefined if packets can be sent directly.
+   */
   #behind: Ring<QuorumPacket | History> | undefined = undefined
   #behindBytes = 0
   #isClosed = false
@@ -91,7 +99,9 @@ export class QuorumOutput {
     return this.#socket.writableLength + piecesBytes + this.#out.length + this.#behindBytes
   }
 
-  /** The packet leaves with the next `flush` at the latest. Its data must never change. */
+  /**
+   * Queues a packet, which leaves with the next `flush` at the latest. Its data must never change.
+   */
   send(packet: QuorumPacket): void {
     if (this.#behind !== undefined) this.#wait(this.#behind, packet)
     else if (packet.data !== null && isWorthSharing(packet.data)) {
@@ -242,8 +252,9 @@ export class QuorumOutput {
 }
 
 /**
- * Large data goes to the sockets of all learners without a copy. A small part of a larger buffer is
- * still copied, because it would keep that whole buffer in memory while it waits.
+ * Whether data is sent without a copy. Large data goes to the sockets of all learners without a
+ * copy. A small part of a larger buffer is still copied, because it would keep that whole buffer in
+ * memory while it waits.
  */
 function isWorthSharing(data: Uint8Array): boolean {
   return data.length >= SHARED_FROM_BYTES && data.length * 2 > data.buffer.byteLength
@@ -283,7 +294,8 @@ function packetsOf(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * For histories. Their entries are small and similar, so the default level would save little more.
+ * A fast compression level for histories. Their entries are small and similar, so the default level
+ * would save little more.
  */
 const QUICK = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 

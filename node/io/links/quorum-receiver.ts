@@ -53,7 +53,7 @@ export class QuorumReceiver {
     return this.#isCollecting
   }
 
-  /** Returns all that the chunk completes, in order. Throws JuteError. */
+  /** Returns the packets and snapshots that the chunk completes, in order. Throws JuteError. */
   push(chunk: Uint8Array): Arrival[] {
     const arrivals: Arrival[] = []
     let rest: Uint8Array = chunk
@@ -145,7 +145,7 @@ function isTreeWhole({ parser, blocks }: Incoming): boolean {
   return blocks === undefined ? parser.done : blocks.ended
 }
 
-/** Returns the number of bytes that belong to the tree. */
+/** Parses a chunk of a tree, and returns how many of its bytes belong to the tree. */
 function takeTree({ parser, blocks }: Incoming, chunk: Uint8Array): number {
   if (blocks === undefined) return parser.push(chunk)
   const used = blocks.push(chunk, bytes => {

@@ -18,12 +18,12 @@ import { SocketTransport } from './socket-transport.ts'
 interface ClientListenerOptions {
   readonly host: string
   readonly port: number
-  /** -1: the default of this server. */
+  /** The listen backlog, or -1 for our default. */
   readonly backlog: number
   readonly keepAlive: boolean
-  /** Undefined: plaintext only. */
+  /** The TLS settings, or undefined for a plaintext port. */
   readonly tls?: TlsPort | undefined
-  /** Only for a port with TLS. */
+  /** Whether a port with TLS also accepts plaintext. */
   readonly isPlaintextAllowed?: boolean
   readonly descriptors?: Descriptors
 }
@@ -49,7 +49,7 @@ export class ClientListener {
     this.#turn = turn
   }
 
-  /** Binds; rejects with the system's error, such as EADDRINUSE. */
+  /** Opens the port. Rejects with the system's error, such as EADDRINUSE. */
   static async listen(member: Server, options: ClientListenerOptions): Promise<ClientListener> {
     const server = createServer({ noDelay: true, keepAlive: options.keepAlive })
     const self = new ClientListener(server, new ReadTurn(member.pipeline.ports.clock, systemTimers))
@@ -142,7 +142,10 @@ export class ClientListener {
   }
 }
 
-/** Serves a client over any stream. False: the client is refused, and its stream closed. */
+/**
+ * Serves a client over any stream. Returns false if the client is refused, in which case its stream
+ * is closed.
+ */
 export function serveClient(
   member: Server,
   listener: Listener,

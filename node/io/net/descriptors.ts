@@ -1,6 +1,6 @@
 /**
- * Without a free file descriptor, the next log file could not be opened, and the member would have
- * to stop. So connections to any port must leave some free.
+ * Counts file descriptors. Without a free file descriptor, the next log file could not be opened,
+ * and the member would have to stop. So connections to any port must leave some free.
  */
 import type { Socket } from 'node:net'
 import { maxDescriptors } from '../process/system-info.ts'
@@ -15,12 +15,15 @@ export class Descriptors {
   readonly max: number | undefined
   #taken = 0
 
-  /** Undefined: there is no limit, or it is unknown. */
+  /** `max` is undefined if there is no limit, or if it is unknown. */
   constructor(max: number | undefined) {
     this.max = max
   }
 
-  /** Counts a new connection until it closes. False: the limit was reached, and it is closed. */
+  /**
+   * Counts a new connection until it closes. If the limit is reached, closes the connection and
+   * returns false.
+   */
   take(socket: Socket, left: number): boolean {
     if (this.max === undefined) return true
     if (this.#taken >= Math.max(1, this.max - left)) {

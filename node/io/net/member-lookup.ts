@@ -28,7 +28,10 @@ export const resolveHost: Lookup = (host, done) => {
   else done([host])
 }
 
-/** Rejects only if the name has never been resolved. A member listens at the first address. */
+/**
+ * Resolves a member's name, and rejects only if it has never been resolved. A member listens at the
+ * first address.
+ */
 export function resolveMember(name: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {
     resolveHost(name, found => ('message' in found ? reject(found) : resolve(found)))

@@ -37,7 +37,10 @@ export class MovingPort {
   #moves = 0
   #isStopped = false
 
-  /** Without `current`, which listens at `address`, no port is bound before `moveTo`. */
+  /**
+   * `current` is a port that already listens at `address`. Without it, nothing is bound until
+   * `moveTo` is called.
+   */
   constructor(options: MovingPortOptions, current?: Listening, address?: HostPort) {
     this.#options = options
     this.#current = current
@@ -45,7 +48,7 @@ export class MovingPort {
     this.#address = address
   }
 
-  /** 0 while it is not bound. */
+  /** The bound port, or 0 while there is none. */
   get port(): number {
     return this.#current?.port ?? 0
   }

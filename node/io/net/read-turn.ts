@@ -1,8 +1,8 @@
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 
 /**
- * When the event loop began to read from the sockets in this turn. A request that is read late in
- * the round has waited for the others, but its own `data` event does not show that.
+ * Records when the event loop began to read from the sockets in this turn. A request that is read
+ * late in the round has waited for the others, but its own `data` event does not show that.
  */
 export class ReadTurn {
   readonly #clock: Pick<Clock, 'monotonicMs'>

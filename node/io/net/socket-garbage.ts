@@ -2,16 +2,19 @@
 import { collectYoung } from '../process/garbage.ts'
 
 /**
- * Node.js allocates a buffer for each read from a socket, and a write is copied into one or two
- * more. V8 lets 64 MB and more of them die before it collects, and glibc keeps that memory.
+ * How many bytes are read between two collections. Node.js allocates a buffer for each read from a
+ * socket, and a write is copied into one or two more. V8 lets 64 MB and more of them die before it
+ * collects, and glibc keeps that memory.
  *
- * With less, the writes in flight would survive two collections, and stay until a full one.
+ * With a smaller value, the writes in flight would survive two collections, and stay until a full
+ * one.
  */
 const COLLECTED_EVERY_BYTES: number = 4 << 20
 
 /**
- * In Node.js a socket survives young collections even after it has closed. V8 would copy thousands
- * at once, and all clients would wait tens of milliseconds.
+ * How many sockets close between two collections. In Node.js a socket survives young collections
+ * even after it has closed. V8 would copy thousands at once, and all clients would wait tens of
+ * milliseconds.
  */
 const COLLECTED_EVERY_SOCKETS = 128
 
@@ -19,7 +22,7 @@ const COLLECTED_EVERY_SOCKETS = 128
 let receivedBytes = 0
 let acceptedSockets = 0
 
-/** Call this when the bytes of a read have been handled. */
+/** Counts a read. Call this once its bytes have been handled. */
 export function countRead(sizeBytes: number): void {
   receivedBytes += sizeBytes
   if (receivedBytes >= COLLECTED_EVERY_BYTES) collect()

@@ -19,7 +19,7 @@ export const TLS_WRITE_MAX_BYTES: number = 63 << 10
 
 export class SocketTransport implements Transport {
   readonly reportsClose = true
-  /** Called when output that had to wait has left. */
+  /** Called when output that had to wait has been sent. */
   onDrained: () => void = () => {}
   readonly sendParts: Transport['sendParts']
   readonly #socket: Duplex
@@ -27,12 +27,15 @@ export class SocketTransport implements Transport {
   #gathered: Buffer | undefined
   #gatheredBytes = 0
   readonly #writeMaxBytes: number
-  /** Set while output is written slice by slice. The socket would join all that it has queued. */
+  /**
+   * The output that is being written slice by slice. It is kept here because the socket would join
+   * everything in its own queue.
+   */
   #backlog: Buffer[] | undefined = undefined
   #backlogBytes = 0
   #lastWordsLimit: NodeJS.Timeout | undefined = undefined
 
-  /** `tcp`: the TCP connection that carries the stream, if it carries nothing else. */
+  /** `tcp` is the underlying TCP connection, if it carries only this stream. */
   constructor(socket: Duplex, tcp?: Socket) {
     this.#tcp = tcp
     this.#socket = socket
@@ -131,7 +134,8 @@ export class SocketTransport implements Transport {
       this.#backlogBytes += bytes.length
       if (!isSlicing) this.#writeBacklog(this.#writeMaxBytes)
     } else if (queuedBytes >= SMALL_OUTPUT_BYTES) {
-      // When memory is short, a connection waits with less output than leads to a 'drain' event.
+      // When memory is short, a connection may wait with too little output to cause a 'drain'
+      // event, so use a callback.
       socket.write(bytes, this.#written)
     } else socket.write(bytes)
   }

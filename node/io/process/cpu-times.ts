@@ -7,7 +7,8 @@ const limit = new CpuLimit()
 export function cpuTimes(): CpuTimes {
   const { user, system } = process.cpuUsage()
   const processMs = (user + system) / 1000
-  // The times of the main thread. Without this file of Linux, all threads count as that one.
+  // These are the times of the main thread. On systems without this Linux file, all threads are
+  // counted as that one.
   const [runNs = 0, waitNs = 0] = readSystemFile('/proc/self/schedstat').split(' ').map(Number)
   const threadMs = runNs > 0 ? runNs / 1e6 : processMs
   return { processMs, threadMs, threadWaitMs: waitNs / 1e6, limitCores: limit.cores() }

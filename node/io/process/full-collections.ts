@@ -1,11 +1,14 @@
-/** When the whole heap is collected. */
+/** Controls how often V8 collects the whole heap. */
 import { setFlagsFromString } from 'node:v8'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { collectAll, isHeapSmall } from './garbage.ts'
 
-/** With less, more garbage might not fit beside the tree. */
+/**
+ * The memory limit from which collections are made rarer. With less memory, the extra garbage might
+ * not fit next to the tree.
+ */
 const SPARE_FROM_BYTES: number = 1 << 30
-/** A tree that has lost less is not worth the pause of a collection. */
+/** A tree must have shrunk by at least this much to be worth the pause of a collection. */
 const MUCH_DELETED_BYTES: number = 32 << 20
 const PERIOD_MS = 1000
 
@@ -13,9 +16,9 @@ const PERIOD_MS = 1000
 const Growth = { loading: 1000, smallHeap: 300, asV8Decides: 0 } as const
 
 /**
- * The tree and the buffers of sockets lie outside the heap, but V8 counts them as its growth, and a
- * small heap may grow by only 8 MB. So a busy member would collect several times a second and free
- * almost nothing, for a tenth of its CPU time.
+ * Makes V8 collect less often. The tree and the buffers of sockets lie outside the heap, but V8
+ * counts them as its growth, and a small heap may grow by only 8 MB. So a busy member would collect
+ * several times a second and free almost nothing, for a tenth of its CPU time.
  *
  * Call this before a tree is loaded, and the returned function afterwards.
  */

@@ -1,11 +1,14 @@
 /**
- * Collections that the member asks for. V8 judges by its own heap when one is due. It knows nothing
- * of the C library, which keeps the most memory that dead buffers have ever needed at once.
+ * Lets the member trigger garbage collections itself. V8 schedules them by the size of its own
+ * heap, and ignores the C library, which never returns the peak memory that dead buffers have used.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
-/** A full collection of such a heap takes some tens of milliseconds. */
+/**
+ * The size up to which a heap counts as small. A full collection of it takes some tens of
+ * milliseconds.
+ */
 const SMALL_HEAP_BYTES: number = 32 << 20
 
 let collector: NodeJS.GCFunction | undefined = globalThis.gc

@@ -5,7 +5,7 @@
 import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
 import { NOT_LEADING } from '../../admin/own-commands.ts'
 
-/** Sufficient if the ACL of the root znode lets every user change it. */
+/** The default credentials, which are enough if the root znode's ACL lets every user change it. */
 export const DEFAULT_AUTH = 'digest anybody:anybody'
 
 export interface HandOverRequest {
@@ -14,9 +14,9 @@ export interface HandOverRequest {
    * answer are skipped.
    */
   readonly admins: readonly string[]
-  /** The voter that should lead; undefined: any synchronised one. */
+  /** The voter that should lead, or undefined for any synchronised voter. */
   readonly to: string | undefined
-  /** Scheme and credentials for changing commands of the AdminServer. */
+  /** The scheme and credentials for AdminServer commands that change something. */
   readonly auth: string
   readonly print: (line: string) => void
 }
@@ -26,7 +26,7 @@ const CHANGE_MS = 15_000
 /** Polling more often would take CPU time from the members that change roles. */
 const POLL_MS = 100
 
-/** Returns the exit code: 0 once another member leads. */
+/** Runs the hand-over and returns the exit code, which is 0 once another member leads. */
 export async function handOver({ admins, to, auth, print }: HandOverRequest): Promise<0 | 1> {
   const before = await leaderOf(admins)
   if (before === undefined) {

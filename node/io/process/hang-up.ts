@@ -1,4 +1,4 @@
-/** SIGHUP: the terminal has been closed. */
+/** Handles SIGHUP, which a process gets when its terminal is closed. */
 import { isatty } from 'node:tty'
 
 /**

@@ -15,10 +15,10 @@ import { programNamed } from './run-program.ts'
 const TIMEOUT_MS = 3000
 
 /**
- * Undefined if the member that `args` and the environment configure serves in a quorum, else the
- * problem. If its AdminServer does not confirm that, the client port is checked, since a member
- * keeps running when another program uses its AdminServer's port. If the port demands client
- * certificates, a running process counts as healthy.
+ * Checks the member that `args` and the environment configure. Returns undefined if it serves in a
+ * quorum, and otherwise the problem. If its AdminServer does not confirm that, the client port is
+ * checked, since a member keeps running when another program uses its AdminServer's port. If the
+ * port demands client certificates, a running process counts as healthy.
  */
 export async function healthProblem(
   args: readonly string[],
@@ -50,7 +50,7 @@ const STARTERS: ReadonlySet<string> = new Set(['zkServer.sh', 'start-foreground'
 
 /**
  * The arguments that configure this container's member. Outside a container there are none, and
- * the environment counts.
+ * only the environment is used.
  */
 export async function memberArguments(program: string): Promise<readonly string[]> {
   const started = containerArguments(program).filter(word => !STARTERS.has(word))

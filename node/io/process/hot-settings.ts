@@ -34,7 +34,10 @@ export class HotSettings {
     return timers.every(PERIOD_MS, () => this.reload())
   }
 
-  /** An unreadable file changes nothing: a mount may be in the middle of an update. */
+  /**
+   * Reads the settings again. If the file is unreadable nothing changes, because a mount may be in
+   * the middle of an update.
+   */
   reload(): void {
     let text: string
     try {

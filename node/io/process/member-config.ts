@@ -29,12 +29,13 @@ import { userHome, userName } from './system-info.ts'
 export interface MemberSettings {
   readonly config: Config
   /**
-   * Started with `npm start`: if a port is taken, the next one is used, and the terminal shows it.
+   * True if the member was started with `npm start`. If a port is taken, it then uses the next one
+   * and prints it.
    */
   readonly isLaptop: boolean
-  /** Undefined: that of ZK_LOG_LEVEL. */
+  /** The log level, if it differs from ZK_LOG_LEVEL. */
   readonly logLevel?: LogLevel | undefined
-  /** Started with `--pod`. */
+  /** Set if the member was started with `--pod`. */
   readonly pod?: PreparedPod | undefined
 }
 
@@ -47,7 +48,10 @@ export function environmentOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, strin
   return new Map(Object.entries(env).map(([name, value]) => [name, value ?? '']))
 }
 
-/** If the configuration is invalid, prints every problem and ends the process with exit code 2. */
+/**
+ * Loads the configuration. If the configuration is invalid, prints every problem and ends the
+ * process with exit code 2.
+ */
 export function loadMemberConfig(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
@@ -80,7 +84,10 @@ export function loadMemberConfig(
   }
 }
 
-/** Writes no files. Throws ConfigError, or the system's error for a file that cannot be read. */
+/**
+ * Reads the configuration without writing any file. Throws ConfigError, or the system's error for
+ * an unreadable file.
+ */
 export function readMemberConfig(
   args: readonly string[],
   environment: ReadonlyMap<string, string>,
@@ -104,7 +111,8 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   const findings = new Findings()
   const variables = new BitnamiVariables(environment, reader(findings), findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
-  // Charts set ERROR by default, but a member that waits for a person says so in a warning.
+  // Charts set ERROR by default, but a member that needs an administrator's decision reports that
+  // as a warning.
   return level === 'error' ? 'warn' : level
 }
 
@@ -202,7 +210,7 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
   return config
 }
 
-/** A character may take four bytes. */
+/** The size limit of a configuration file, allowing four bytes for each character. */
 const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
 
 /** Returns undefined if the file does not exist. Throws if it is unreadable or too large. */

@@ -32,7 +32,10 @@ export async function memberSecurity(config: Config, log: Log): Promise<MemberSe
   return loadMemberTls(config, systemTimers, log)
 }
 
-/** Undefined if no JAAS section asks for Kerberos. None of its code is loaded then. */
+/**
+ * Loads Kerberos if a JAAS section asks for it. Otherwise returns undefined, without loading any of
+ * its code.
+ */
 export async function memberKerberos(
   config: Config,
   log: Log,

@@ -7,11 +7,13 @@ import { getHeapStatistics } from 'node:v8'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { anonymousBytes, maxMemoryBytes } from './process-memory.ts'
 
-/** At startup, a member may exceed its memory within a second or two. */
+/**
+ * The interval between checks. At startup, a member may exceed its memory within a second or two.
+ */
 const PERIOD_MS = 1000
 /**
- * Fractions of the limit: a warning at the first, and a new one only after usage fell
- * below the second.
+ * Two shares of the limit. The member warns at the first, and warns again only after usage has
+ * fallen below the second.
  */
 const FULL = 0.9
 const LOW_USAGE = 0.8

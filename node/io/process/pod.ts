@@ -14,7 +14,7 @@ import { writeWhole } from '../disk/whole-file.ts'
 import { writeAccessProblem } from '../disk/write-access.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 
-/** A file on a log volume. It shows that the volume belongs to the data beside it. */
+/** A file on a log volume. It shows that the volume belongs to this member's data. */
 const LOG_MARK = 'zkcluster-member'
 
 export interface PodPaths {
@@ -42,7 +42,7 @@ export interface PreparedPod {
   readonly configPath: string
   /** Settings that the member re-reads. */
   readonly settingsPath: string
-  /** It started during a migration: the domain of the members that are not old ones. */
+  /** Set if the member started during a migration, to the domain of the new members. */
   readonly migrating?: string
 }
 
@@ -72,7 +72,10 @@ export async function preparePod(
   }
 }
 
-/** Kubernetes passes the last output on, and the status of the cluster quotes it. */
+/**
+ * Prints the reason and exits. Kubernetes keeps a container's last output, and the cluster's status
+ * quotes it.
+ */
 function refuse(reason: string, code: number): never {
   process.stderr.write(`${reason}\n`)
   process.exit(code)
@@ -163,7 +166,8 @@ function begin(
   if (start.isCopy) {
     process.stdout.write('the disk is that of another ensemble: only its data is kept\n')
     if (start.epoch !== undefined) forgetEnsemble(join(paths.data, 'version-2'), start.epoch)
-    // The members stay until the new zoo.cfg replaces them: after a crash they still show a copy.
+    // Keep the member list until the new zoo.cfg replaces it, so that the disk is still recognised
+    // as a copy after a crash.
     const others = list(conf).filter(name => !/^zoo\.cfg(\.dynamic\.[0-9a-f]+)?$/.test(name))
     for (const name of others) rmSync(join(conf, name), { recursive: true })
   }
@@ -181,7 +185,7 @@ function begin(
   }
   // Written after all files above: an id means that the disk is completely prepared.
   write(join(paths.data, 'myid'), `${start.id}\n`)
-  // Written even later: until then, the preparation of a restored disk starts over.
+  // Write this last, because until then the preparation of a restored disk starts over.
   if (start.restored !== undefined) {
     write(join(conf, 'restored'), `${start.restored}\n`)
   }
@@ -191,12 +195,12 @@ function begin(
   return { id: start.id, configPath, settingsPath: join(paths.ensemble, 'settings') }
 }
 
-/** Leaves unchanged files alone. */
+/** Writes a file, unless it already has this content. */
 function write(path: string, text: string): void {
   if (read(path) !== text) writeWhole(path, text)
 }
 
-/** The data in `directory` becomes that of a new ensemble, which begins after `epoch`. */
+/** Turns the data in `directory` into that of a new ensemble, which begins after `epoch`. */
 function forgetEnsemble(directory: string, epoch: number): void {
   // Two ensembles with the same identity could not be told apart.
   for (const name of Object.values(RECORD_FILES)) rmSync(join(directory, name), { force: true })
@@ -246,8 +250,8 @@ function isAbsent(error: unknown): boolean {
 }
 
 /**
- * A moved disk may be mounted elsewhere, but the file is always beside zoo.cfg. Only the first one
- * of pravega's servers is beside `myid`.
+ * Reads the dynamic file that zoo.cfg names. Its path may be outdated on a moved disk, so the file
+ * is looked for next to zoo.cfg, or next to `myid` for the first of pravega's servers.
  */
 function readDynamic(data: string, zooCfg: string | undefined): string | undefined {
   const name = /^dynamicConfigFile=.*?([^/\n]+)$/m.exec(zooCfg ?? '')?.[1]

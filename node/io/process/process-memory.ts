@@ -6,14 +6,16 @@ import type { SocketQueues, SystemMemory } from '../../pipeline/memory/system-me
 import { collectAll, collectOld, collectYoung, limitYoung } from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
-/** Garbage is collected from this part of the safe size on. */
+/** Garbage is collected once the process has reached this share of its safe size. */
 const NEAR: number = 7 / 8
-/** The next collection waits until the process has grown by this part, or for a while. */
+/** The next collection waits until the process has grown by this share, or for a while. */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000
-/** Spare pages of this part of the safe size are worth the slowest kind of collection. */
+/**
+ * Spare pages are worth the slowest kind of collection once they take this share of the safe size.
+ */
 const POOLED: number = 1 / 12
-/** About the part that V8 gives to young objects if it knows the limit. */
+/** Roughly the share of the limit that V8 would give to young objects if it knew the limit. */
 const YOUNG: number = 1 / 64
 
 const group = new ControlGroup()
@@ -35,7 +37,10 @@ export class ProcessMemory implements SystemMemory {
     return maxMemoryBytes()
   }
 
-  /** V8 collects by the size of its heap, and knows nothing of the limit beside a large tree. */
+  /**
+   * Measures the process, and collects garbage first if it is near the limit. V8 only looks at its
+   * own heap, and doesn't know how little a large tree leaves.
+   */
   usedBytes(safeBytes: number): number {
     // V8 may have sized its heap without knowing this limit.
     limitYoung(this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY)
@@ -75,7 +80,7 @@ function heapBytes(): number {
   return getHeapStatistics().total_heap_size
 }
 
-/** The kernel can drop the pages of files, so they do not count. */
+/** The process's anonymous memory. Pages of files don't count, because the kernel can drop them. */
 export function anonymousBytes(): number {
   const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readSystemFile('/proc/self/status'))?.[1]
   return kibibytes === undefined ? process.memoryUsage.rss() : Number(kibibytes) * 1024

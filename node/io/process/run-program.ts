@@ -28,7 +28,10 @@ export function programNamed(name: string): string | undefined {
   return paths.find(path => ['#!', '\x7fELF'].some(mark => headOfExecutable(path).startsWith(mark)))
 }
 
-/** Writes zoo.cfg and myid for a script. A problem is only reported: a shell may repair it. */
+/**
+ * Writes zoo.cfg and myid for a script. Problems are reported but aren't fatal, because the user
+ * may be starting a shell to repair them.
+ */
 export function prepareFiles(): void {
   try {
     writeImageFiles(withShellFiles(environmentOf(process.env)))

@@ -10,18 +10,18 @@ const PERIOD_MS = 2000
 
 /** The passwords of the JAAS file as it is now. */
 export interface PresentLogins {
-  /** Undefined: clients have no passwords. */
+  /** Returns a client's password. Undefined if clients don't use passwords. */
   readonly passwordOf: PasswordOf | undefined
   readonly subtreesOf: SubtreesOf
   readonly ofMembers: () => QuorumSaslConfig | undefined
   readonly revision: () => number | undefined
-  /** `listener` gets the users of clients after each change. */
+  /** Registers a listener that receives the clients' users after each change. */
   readonly onChange: (listener: (users: SaslUsers) => void) => void
 }
 
 /**
- * The file is read again when it changes, so a new password needs no restart. If the sections for
- * clients or for members are invalid, their previous passwords stay in force.
+ * Watches the JAAS file. It is read again when it changes, so a new password needs no restart. If
+ * the sections for clients or for members are invalid, their previous passwords stay in force.
  */
 export function watchSaslUsers(
   { auth, quorum, jaasFile }: Config,
@@ -79,7 +79,10 @@ function watchFile(
   let lastReadError: string | undefined
   const logError = (error: string): void =>
     log.error('changed SASL users cannot be used', { path, error })
-  /** Undefined also while an editor or the kubelet replaces the file. */
+  /**
+   * Reads the file. Returns undefined if it is unreadable, which also happens while an editor or
+   * the kubelet replaces it.
+   */
   const read = (): string | undefined => {
     try {
       const text = readConfigFile(path)

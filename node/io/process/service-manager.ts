@@ -3,8 +3,8 @@ import { closeSync, writeSync } from 'node:fs'
 import type { Log } from '../../../lib/base/ports.ts'
 
 /**
- * Call this when the data is loaded and the ports are open. It must not wait for a quorum, because
- * the administrator may start the next member only after this one.
+ * Reports the start. Call this when the data is loaded and the ports are open. It must not wait for
+ * a quorum, because the administrator may start the next member only after this one.
  */
 export function reportStarted(log: Log): void {
   const { NOTIFY_SOCKET: systemd, ZK_STARTED_FD: pipe } = process.env

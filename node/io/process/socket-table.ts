@@ -46,7 +46,7 @@ export function socketBytesByPeer(
   return byPeer
 }
 
-/** The kernel prints words of 32 bits in the order of the machine. */
+/** Decodes an address, which the kernel prints as 32-bit words in the machine's byte order. */
 function addressText(hex: string): string {
   const bytes = Buffer.from(hex, 'hex')
   if (endianness() === 'LE') bytes.swap32()

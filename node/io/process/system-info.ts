@@ -46,7 +46,10 @@ function environment(version: string): readonly (readonly [string, string])[] {
   ]
 }
 
-/** A user id without an entry in passwd has no home, unless HOME is set. Java gives `?` then. */
+/**
+ * The user's home folder, or `?` as in Java if the user id has no entry in passwd and HOME isn't
+ * set.
+ */
 export function userHome(): string {
   try {
     return os.homedir()
@@ -55,7 +58,7 @@ export function userHome(): string {
   }
 }
 
-/** A container may run under a user id without a name. */
+/** The user's name, with a fallback because a container may run under a user id that has none. */
 export function userName(): string {
   try {
     return os.userInfo().username

@@ -1,6 +1,6 @@
 /** How V8 is tuned for a member. */
 
-/** `limitCores` is the CPU limit of the container, and infinite if there is none. */
+/** Returns the flags. `limitCores` is the container's CPU limit, or Infinity if there is none. */
 export function v8Flags(limitCores: number): readonly string[] {
   return [
     // Few objects survive a young collection here. Waking helper threads costs more than they save
@@ -15,8 +15,9 @@ export function v8Flags(limitCores: number): readonly string[] {
 }
 
 /**
- * Much of the write path runs only once for a batch. V8's default of 3,000 calls optimizes that
- * code late, which costs about a tenth of the CPU time of a write in the benchmark.
+ * Returns how often a function is called before V8 optimizes it. Much of the write path runs only
+ * once for a batch. V8's default of 3,000 calls optimizes that code late, which costs about a tenth
+ * of the CPU time of a write in the benchmark.
  *
  * But without a spare core, the compiler's threads use up the quota that clients are waiting for.
  * Early optimization then takes half of the CPU time of a traffic spike.

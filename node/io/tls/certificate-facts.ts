@@ -8,13 +8,13 @@ interface Extension {
 }
 
 interface CertificateFacts {
-  /** Only version 3 has extensions. */
+  /** The X.509 version. Only version 3 has extensions. */
   readonly version: number
-  /** By object identifier, such as 2.5.29.15. */
+  /** The extensions by their object identifier, such as 2.5.29.15. */
   readonly extensions: ReadonlyMap<string, Extension>
   /** Object identifier of the signature algorithm. */
   readonly signature: string
-  /** Object identifier of the digest for RSASSA-PSS; undefined: none is given. */
+  /** Object identifier of the digest for RSASSA-PSS, if the certificate names one. */
   readonly signatureDigest: string | undefined
 }
 
@@ -50,7 +50,7 @@ export function factsOf({ raw }: X509Certificate): CertificateFacts {
   }
 }
 
-/** How many authorities may be below this one; undefined: no limit. */
+/** How many CAs may be below this one, or undefined if there is no limit. */
 export function pathLengthOf({ extensions }: CertificateFacts): number | undefined {
   const value = extensions.get(ExtensionId.basicConstraints)?.value
   if (value === undefined) return undefined
@@ -60,7 +60,7 @@ export function pathLengthOf({ extensions }: CertificateFacts): number | undefin
   )
 }
 
-/** The first eight key usage bits; undefined: any use is allowed. */
+/** The first eight key usage bits, or undefined if any use is allowed. */
 export function keyUsesOf({ extensions }: CertificateFacts): number | undefined {
   const value = extensions.get(ExtensionId.keyUsage)?.value
   // The byte after type and length is the number of unused bits.

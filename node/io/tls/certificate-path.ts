@@ -18,8 +18,8 @@ export interface Trust {
 }
 
 /**
- * From a certificate to a trusted authority. If the certificate is one itself, the path
- * has length one.
+ * A chain from a certificate to a trusted CA. It has length one if the certificate is itself
+ * trusted.
  */
 type Path = readonly X509Certificate[]
 
@@ -37,11 +37,14 @@ type Verdict = { readonly path: Path } | Rejection
 export interface Rejection {
   /** The problem in words, starting with the subject of a certificate. */
   readonly rejection: string
-  /** The certificate would be accepted if weak certificates were allowed. */
+  /** True if the certificate would be accepted if weak certificates were allowed. */
   readonly isAdmissible: boolean
 }
 
-/** `shown` are untrusted intermediate certificates, in any order. */
+/**
+ * Looks for a valid path. `shown` are the untrusted intermediate certificates that the peer sent,
+ * in any order.
+ */
 export function judgeCertificate(
   certificate: X509Certificate,
   shown: readonly X509Certificate[],

@@ -4,7 +4,7 @@ const [SUPPORTED_VERSIONS, TLS_1_2] = [0x002b, 0x0303]
 /** Size of the headers of record and message, the version and the random bytes. */
 const HEAD_BYTES = 5 + 4 + 2 + 32
 
-/** Whether it offers TLS 1.2 besides newer versions. False if the message is incomplete. */
+/** Whether the client offers TLS 1.2 besides newer versions. False if the message is incomplete. */
 export function alsoOffersTls12(hello: Buffer): boolean {
   try {
     let at = HEAD_BYTES

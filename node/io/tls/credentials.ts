@@ -38,7 +38,7 @@ export class TlsCredentials {
   /** Prefix of its configuration keys: `ssl.` or `ssl.quorum.`. */
   readonly prefix: string
   readonly #log: Log
-  /** The state of the files that were read last; empty: they must be read again. */
+  /** A fingerprint of the files as they were last read. It is empty if they must be read again. */
   #files = ''
   /** Why the files could not be read at the last attempt. */
   #unread: string | undefined
@@ -54,7 +54,7 @@ export class TlsCredentials {
     this.#log = log
   }
 
-  /** Rejects with StoreError if a configured file or value cannot be used. */
+  /** Loads the credentials. Rejects with StoreError if a configured file or value can't be used. */
   static async load(
     config: TlsConfig,
     prefix: string,
@@ -73,7 +73,7 @@ export class TlsCredentials {
     return this.#best.context
   }
 
-  /** A new object after every change. */
+  /** The options of the context. Every change produces a new object. */
   get options(): SecureContextOptions {
     return this.#best.options
   }
@@ -93,7 +93,7 @@ export class TlsCredentials {
     return 'encrypted' in socket && this.#peers.isVouchedFor(socket)
   }
 
-  /** The problem with the peer's certificate; undefined: none. */
+  /** Returns the problem with the peer's certificate, or undefined if it is accepted. */
   verifyPeer(socket: TLSSocket, side: Side): string | undefined {
     return this.#peers.verifyPeer(socket, side)
   }
@@ -132,8 +132,8 @@ export class TlsCredentials {
   }
 
   /**
-   * Peers refuse an outdated certificate only after the handshake. Here that looks like a lost
-   * connection.
+   * Warns if our certificate isn't valid now. Peers refuse it only after the handshake, which looks
+   * like a lost connection here.
    */
   #warnOfDates(): void {
     const { certificate } = this
@@ -211,7 +211,10 @@ export class TlsCredentials {
     return candidates.toSorted((a, b) => Number(isRight(b)) - Number(isRight(a)))
   }
 
-  /** The roles of this member when it presents them. Members also connect to each other. */
+  /**
+   * The TLS roles in which this member presents the certificates. Towards other members it is a
+   * client too.
+   */
   get #sides(): readonly Side[] {
     return this.prefix === 'ssl.quorum.' ? ['server', 'client'] : ['server']
   }
@@ -220,7 +223,7 @@ export class TlsCredentials {
     return `${this.prefix}allowWeakCertificates`
   }
 
-  /** Changes whenever one of the files changes. */
+  /** Returns a fingerprint that changes whenever one of the files changes. */
   #state(): string {
     const { keyStore, trustStore } = this.config
     try {

@@ -14,12 +14,13 @@ import { secureLinks } from './secure-links.ts'
 /** Security of a member's ports. */
 export interface MemberSecurity {
   readonly links: LinkSecurity
-  /** Undefined: clients can only use plaintext. */
+  /** The TLS port for clients, or undefined if they can only use plaintext. */
   readonly clients: TlsPort | undefined
   readonly admin: TlsPort | undefined
   readonly metrics: TlsPort | undefined
   /**
-   * The subject under which a client certificate may use the AdminServer; undefined: it may not.
+   * Returns the subject under which a client certificate may use the AdminServer, or undefined if
+   * it may not.
    */
   readonly adminSubject: (socket: Socket) => string | undefined
   readonly certificate: AdminView['certificate']

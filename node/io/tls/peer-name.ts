@@ -19,8 +19,8 @@ function withoutDot(host: string): string {
 }
 
 /**
- * The server name for the TLS handshake; empty: none. Java aborts the handshake if it is not a
- * valid host name, and names like `zoo_1` are common.
+ * Returns the server name for the TLS handshake, or '' to send none. Java aborts the handshake if
+ * it is not a valid host name, and names like `zoo_1` are common.
  */
 export function serverNameOf(host: string): string {
   const name = withoutDot(host)
@@ -66,8 +66,8 @@ async function namesOf(ip: string): Promise<ReadonlySet<string>> {
 }
 
 /**
- * The owner of an address can give it any name. So the name must also resolve to the address: only
- * the owner of the name controls that.
+ * Whether a name resolves to the address. The owner of an address can give it any name. So the name
+ * must also resolve to the address: only the owner of the name controls that.
  */
 async function leadsTo(name: string, ip: string): Promise<boolean> {
   const found = await lookup(name, { all: true }).catch(() => [])

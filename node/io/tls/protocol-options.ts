@@ -8,8 +8,8 @@ const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const
 type Version = (typeof VERSIONS)[number]
 
 /**
- * None of OpenSSL's levels matches Java's limits. weakness.ts refuses what this one
- * accepts in excess.
+ * None of OpenSSL's security levels matches Java's limits. So we use the lowest one, and
+ * weakness.ts refuses what Java would.
  */
 const ANY_STRENGTH = '@SECLEVEL=0'
 
@@ -24,7 +24,10 @@ const SIGNATURES = [
   'RSA+SHA256:RSA+SHA384:RSA+SHA512:ECDSA+SHA1:RSA+SHA1',
 ].join(':')
 
-/** `prefix` of the configuration keys is `ssl.` or `ssl.quorum.`. Throws StoreError. */
+/**
+ * Builds the TLS options. `prefix` is that of the configuration keys, `ssl.` or `ssl.quorum.`.
+ * Throws StoreError for invalid values.
+ */
 export function protocolOptions(config: TlsConfig, prefix: string): SecureContextOptions {
   const ciphers = ciphersOf(config, prefix)
   const versions = versionsOf(config, prefix, ciphers)
@@ -36,7 +39,10 @@ export function protocolOptions(config: TlsConfig, prefix: string): SecureContex
   return ciphers.length === 0 ? range : { ...range, ciphers: wanted }
 }
 
-/** In ascending order. TLS 1.3 includes 1.2 unless versions are listed. */
+/**
+ * Returns the TLS versions in ascending order. TLS 1.3 implies 1.2 as well, unless the versions are
+ * listed explicitly.
+ */
 function versionsOf(
   { enabledProtocols: enabled, protocol }: TlsConfig,
   prefix: string,
@@ -57,7 +63,7 @@ function versionsOf(
   throw new StoreError(`${key}=${ciphers.join(',')}: none of them is for ${wanted.join(' or ')}`)
 }
 
-/** OpenSSL's names of the suites; empty: OpenSSL chooses. */
+/** Returns OpenSSL's names of the configured suites. If the list is empty, OpenSSL chooses. */
 function ciphersOf({ cipherSuites }: TlsConfig, prefix: string): readonly string[] {
   const ciphers = cipherSuites.flatMap(name => openSslCipher(name) ?? [])
   if (ciphers.length > 0 || cipherSuites.length === 0) return ciphers

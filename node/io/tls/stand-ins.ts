@@ -20,7 +20,10 @@ const KEY = Buffer.concat([
 const SEQUENCE = 0x30
 const VERSION = 0xa0
 
-/** The same certificates, except that one without a usable key replaces those that share a name. */
+/**
+ * Returns the CAs for OpenSSL, with each group that shares a name replaced by one certificate
+ * without a usable key.
+ */
 export function withStandIns(authorities: readonly X509Certificate[]): readonly string[] {
   const names = groupBy(authorities, ({ subject }) => subject)
   return [...names.values()].flatMap(group => {

@@ -17,11 +17,14 @@ export interface Identity {
   readonly certificates: readonly string[]
 }
 
-/** A store that cannot be used. The message names the file and the problem. */
+/** Thrown for a store that cannot be used. The message names the file and the problem. */
 export class StoreError extends Error {
   override readonly name = 'StoreError'
 
-  /** Whether the system did not read the file. That may pass without a change of the file. */
+  /**
+   * Whether the file couldn't be read at all. Such a failure may go away without any change to the
+   * file.
+   */
   get isUnread(): boolean {
     return this.cause instanceof Error && 'syscall' in this.cause
   }
@@ -50,7 +53,7 @@ interface Contents {
 
 /**
  * All identities in the store. It may hold several keys, and several certificates for a key if an
- * old one was kept beside the renewed one. Rejects with StoreError if there is none.
+ * old one was kept next to the renewed one. Rejects with StoreError if there is none.
  */
 export async function readKeyStore(store: StoreConfig): Promise<readonly Identity[]> {
   const { keys, certificates } = await readStore(store, 'keyStore')
@@ -110,7 +113,7 @@ function checkCertificate(pem: string, number: number): void {
 
 const PEM_BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]+?-----END \1-----/g
 
-/** Without `password`, keys are left out. */
+/** Parses a PEM file. Without `password`, keys are left out. */
 function readPem(text: string, password: string | undefined): Contents {
   const blocks = [...text.matchAll(PEM_BLOCK)]
   const endingIn = (ending: string): string[] =>

@@ -34,8 +34,8 @@ const SHA1_SIGNATURES: ReadonlySet<string> = new Set([
 const RSASSA_PSS = '1.2.840.113549.1.1.10'
 
 /**
- * Describes the first weakness of these certificates; undefined: there is none. The signature of a
- * certificate that is itself `trusted` does not matter.
+ * Describes the first weakness of these certificates, or returns undefined if there is none. The
+ * signature of a certificate that is itself `trusted` does not matter.
  */
 export function weaknessOf(
   certificates: readonly X509Certificate[],
