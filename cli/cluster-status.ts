@@ -104,7 +104,17 @@ export function clusterStatus(
 }
 
 /** Conditions that are good when they are False. */
-const BAD: ReadonlySet<string> = new Set(['UpgradeInProgress', 'DataAtRisk', 'Degraded', 'Paused'])
+const BAD: ReadonlySet<string> = new Set([
+  'UpgradeInProgress',
+  'DataAtRisk',
+  'Degraded',
+  'Paused',
+  'DataSetAside',
+  'MemoryShort',
+  'MemberSlow',
+  'BudgetConflict',
+  'Stopped',
+])
 
 function isGood({ type, status }: ClusterCondition): boolean {
   return status === (BAD.has(type) ? 'False' : 'True')

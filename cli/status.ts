@@ -1,6 +1,7 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
 import { shownName } from '../lib/base/shown.ts'
+import { type DelayFinding, findingText, mergedFindings } from '../lib/wire/slow-members.ts'
 import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
 import { zxidFrom } from './admin-answers.ts'
 import { tableOf } from './table.ts'
@@ -61,6 +62,8 @@ export interface MemberReplies {
   readonly unchecked?: Unchecked | undefined
   /** Set if the member has detected a second ensemble. */
   readonly split?: ReportedProblem | undefined
+  /** The members and links that this member has found to be slow. */
+  readonly slow?: readonly DelayFinding[] | undefined
 }
 
 export interface MemberStatus {
@@ -105,6 +108,8 @@ export interface EnsembleStatus {
   readonly gap: string | undefined
   /** Sentences that say why these members are not one ensemble. */
   readonly split?: string
+  /** The members and links that are slow. Absent if there are none. */
+  readonly slow?: readonly DelayFinding[]
 }
 
 /** The failure and the role of a member that could not be asked. It may serve or not. */
@@ -205,15 +210,18 @@ export function judge(
   const serving = voters.filter(({ isServing }) => isServing).length
   const majority = Math.floor(voters.length / 2) + 1
   const isCounted = !hasGroups && gap === undefined
+  const slow = mergedFindings(answers.flatMap(answer => answer.slow ?? []))
   return {
     ...(split === undefined ? {} : { split }),
+    ...(slow.length === 0 ? {} : { slow }),
     members,
     voters: voters.length,
     servingVoters: serving,
     // A member serves only with a quorum, so one serving member is enough.
     hasQuorum: isCounted
       ? serving >= majority
-      : !isRefusing && members.some(each => each.isServing),
+      : // A session also fails to open in time if the ensemble is only slow.
+        (!isRefusing || slow.length > 0) && members.some(each => each.isServing),
     margin: isCounted ? serving - majority : undefined,
     gap,
   }
@@ -279,6 +287,7 @@ export function statusText(status: EnsembleStatus): string {
     ...lines,
     '',
     ...new Set([...refusals, ...diskLines, ...shortages, ...uncheckedText(members)]),
+    ...(status.slow ?? []).map(findingText),
     ...observerGaps(members).map(text => `Not checked: ${shownName(text)}`),
     quorumText(status),
   ].join('\n')

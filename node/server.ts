@@ -191,6 +191,7 @@ export class Server {
       fullVoters: () => (this.ensemble === undefined ? [] : fullVoters(this.ensemble.describe())),
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
+      excusedWriteMs: () => this.ensemble?.delayWatch.excusedWriteMs ?? 0,
     })
     this.#roleTasks = new RoleTasks(this.pipeline, ports.timers)
     if (member !== undefined) this.#connectEnsemble(recovery, member)
@@ -484,6 +485,8 @@ export class Server {
         this.ensemble?.delayWatch.measurements.onLogWritten(durationMs)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
         this.pipeline.stats.fsyncThresholdExceedCount++
+        // The process may have been paused, and then the disk is not to blame.
+        if (durationMs <= (this.ensemble?.delayWatch.excusedWriteMs ?? 0)) return
         log.warn('slow write of the transaction log', { durationMs: Math.round(durationMs) })
       },
     })

@@ -95,6 +95,7 @@ async function runOnMembers(zk: Zk, ensemble: Ensemble): Promise<void> {
   await zk.expect(`log ${first.dataDir}/version-2`, /transactions/)
   await zk.expect(`health ${first.server.configFile}`, /serves/)
   await zk.expect(`status ${admin}`, /leader/)
+  await zk.expect(`expiries ${admin}`, /expired session|SESSION/)
   await zk.expect(`top --once ${admin}`, /ROLE/)
   await zk.expect(`rebalance --dry-run ${admin}`, /client|connection/i)
   await zk.expect(`recover ${admin}`, /ZXID/i)

@@ -3,6 +3,7 @@
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
+import { DELAY_REMEDIES, findingText } from '../../lib/wire/slow-members.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
@@ -80,6 +81,7 @@ export function checkEnsemble({
   margin,
   voters,
   gap,
+  slow = [],
   split,
 }: EnsembleStatus): Report {
   const findings: Finding[] = []
@@ -114,6 +116,11 @@ export function checkEnsemble({
     findings.push(...diskFindings(status))
   }
   findings.push(...shortageFindings(members))
+  for (const finding of slow) {
+    const level = finding.kind === 'quorumPort' ? 'warning' : 'problem'
+    const text = findingText(finding)
+    findings.push({ level, check: 'delays', text, remedy: DELAY_REMEDIES[finding.kind] })
+  }
   if (voters === 2 && margin !== undefined) {
     const text =
       'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'

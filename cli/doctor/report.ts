@@ -17,6 +17,7 @@ export type Check =
   | 'lost-acl'
   | 'memory'
   | 'disk'
+  | 'delays'
   | 'purging'
   | 'force-sync'
   | 'descriptors'

@@ -145,6 +145,20 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       return await doctor(given, world, adminPortsOf(given))
     },
   },
+  expiries: {
+    usage: '[--match text] [--rows count] [--admin-port port,port] [zoo.cfg]',
+    does: 'lists the sessions that expired recently, with their clients and the causes',
+    options: {
+      match: valued('text', 'shows only sessions whose id, address or user contains this text'),
+      rows: valued('count', 'how many sessions to show; default: 20'),
+      'admin-port': ADMIN_PORTS,
+    },
+    words: [0, 1],
+    run: async (given, world) => {
+      const { expiries } = await import('./members/expiries-command.ts')
+      return await expiries(given, world, adminPortsOf(given))
+    },
+  },
   migrate: {
     usage: '--check [--admin-port port]',
     does: 'checks whether anything blocks a live migration of this ensemble to a ZkCluster',

@@ -1,5 +1,6 @@
 /** The WebSocket to `/live`, which reconnects whenever it breaks. */
 
+import type { ExpiryRow } from '../../lib/wire/expired-sessions.ts'
 import type {
   LiveAnswer,
   LiveMessage,
@@ -23,10 +24,11 @@ const SAMPLE_MS = 1000
 interface Answers {
   readonly sessions: LiveAnswer<SessionRow>
   readonly watches: LiveAnswer<WatchRow>
+  readonly expiries: LiveAnswer<ExpiryRow>
   readonly top: TopAnswer
 }
 
-type AnyAnswer = LiveAnswer<SessionRow | WatchRow> | TopAnswer
+type AnyAnswer = LiveAnswer<SessionRow | WatchRow | ExpiryRow> | TopAnswer
 
 interface Waiting {
   readonly resolve: (answer: AnyAnswer) => void

@@ -2,6 +2,12 @@
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import { shownText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
+import {
+  DELAY_REMEDIES,
+  type DelayFinding,
+  findingText,
+  mergedFindings,
+} from '../../lib/wire/slow-members.ts'
 import type { Live, Sample } from './live.ts'
 import { shownFigure, shownShare } from './load.ts'
 
@@ -73,6 +79,7 @@ export function adviceOf(live: Live): Advice {
     noQuorum(live) ??
     electing(members) ??
     problemAdvice(members) ??
+    delayAdvice(members) ??
     missing(members) ??
     slow(live) ??
     withImbalance(healthy(members), members)
@@ -213,6 +220,19 @@ function silent(members: readonly Member[]): Advice | undefined {
   const verb = unknown.length === 1 ? 'is running, but does' : 'are running, but do'
   const text = `${capital(named(unknown, 'and'))} ${verb} not report a role.`
   return advice('warn', text, 'Enable the AdminServer there, or allow the four-letter word srvr.')
+}
+
+/** The members and links that are slow, according to all members that report. */
+export function delaysOf(members: readonly Member[]): readonly DelayFinding[] {
+  return mergedFindings(members.flatMap(member => member.slow ?? []))
+}
+
+function delayAdvice(members: readonly Member[]): Advice | undefined {
+  const all = delaysOf(members)
+  const finding = all.find(({ kind }) => kind !== 'quorumPort') ?? all[0]
+  // A closed port does no harm yet, unlike a member that is down.
+  if (finding === undefined || (finding.kind === 'quorumPort' && missing(members))) return undefined
+  return advice('warn', findingText(finding), DELAY_REMEDIES[finding.kind])
 }
 
 function slow({ members, samples }: Live): Advice | undefined {

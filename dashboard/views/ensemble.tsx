@@ -7,6 +7,7 @@ import { addressAt } from '../browser/fallback.ts'
 import {
   adviceOf,
   capital,
+  delaysOf,
   lagOf,
   leaderOf,
   MEMORY_NEAR,
@@ -96,6 +97,13 @@ function linkOf(member: Member, members: readonly Member[]): readonly [string, s
   if (member.role === 'down') return ['broken', 'disconnected']
   if (member.role === 'unknown') return ['behind', 'no report']
   if (member.role === 'looking' || leaderOf(members) === undefined) return ['broken', 'looking']
+  const ends = [member.id, leaderOf(members)?.id]
+  const slow = delaysOf(members).find(({ kind, member: named, others }) => {
+    if (kind === 'link') return [named, ...others].every(id => ends.includes(id))
+    return kind === 'quorumPort' ? named === member.id : ends.includes(named)
+  })
+  if (slow?.kind === 'quorumPort') return ['behind', 'port closed']
+  if (slow !== undefined) return ['behind', `slow, ${shownFigure(slow.delayMs, 'ms')}`]
   const lag = lagOf(member, members)
   if (!member.isSynced) return ['behind', 'syncing']
   if (lag === undefined) return ['close', 'connected']

@@ -1,10 +1,11 @@
-/** Lists of sessions and watches, one page of rows at a time. */
+/** Lists of sessions, watches and recent expiries, one page of rows at a time. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import type { LiveAnswer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
+import { clockTime } from '../state/load.ts'
 import { hashOf } from '../state/route.ts'
 
 const ROWS = 100
@@ -19,6 +20,7 @@ interface SessionsProps {
 export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
   const [filter, setFilter] = useState('')
   const [path, setPath] = useState('')
+  const [expired, setExpired] = useState('')
   return (
     <div class="two">
       <Pages
@@ -52,6 +54,25 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
           <code>{shownName(row.session)}</code>,
           row.member || '–',
           row.isOfChildren ? 'children' : 'data',
+        ]}
+      />
+      <Pages
+        title="Recent expiries"
+        label="Expired id, address or user"
+        text={expired}
+        onText={setExpired}
+        heads={['Time', 'Session', 'Client', 'User', 'Member', 'Timeout', 'Ephemerals', 'Cause']}
+        ask={from => link.ask({ ask: 'expiries', from, count: ROWS, filter: expired })}
+        isLive={isLive}
+        row={row => [
+          clockTime(row.atMs),
+          <code>{shownName(row.session)}</code>,
+          shownName(row.client ?? '–'),
+          shownName(row.identity ?? '–'),
+          row.member || '–',
+          shownDuration(row.timeoutMs),
+          row.ephemerals,
+          <span class="cause">{shownName(row.why)}</span>,
         ]}
       />
     </div>

@@ -12,6 +12,7 @@ import type {
 } from './admin-fields.ts'
 import { parseHostPort } from './config-string.ts'
 import type { PeerId } from './ids.ts'
+import { DELAY_KINDS, type DelayFinding } from './slow-members.ts'
 import { type Mode, parseMode } from './srvr.ts'
 
 export type Answer = Readonly<Record<string, unknown>>
@@ -55,9 +56,13 @@ export interface ZabState {
   readonly setAside: readonly string[]
   readonly diskProblem: string | undefined
   readonly memoryProblem: string | undefined
+  /** The members and links that this member has found to be slow for a while. */
+  readonly slow: readonly DelayFinding[]
 }
 
-export function readZabState(answer: Raw<ZabStateFields & ProblemFields>): ZabState {
+export function readZabState(
+  answer: Raw<ZabStateFields & ProblemFields & { slow?: unknown }>,
+): ZabState {
   return {
     id: asNumber(answer.myid),
     isServing: answer.zabstate === 'broadcast' && answer.error === null,
@@ -70,7 +75,17 @@ export function readZabState(answer: Raw<ZabStateFields & ProblemFields>): ZabSt
     setAside: asList(answer.set_aside, asText),
     diskProblem: asText(answer.disk_trouble),
     memoryProblem: asText(answer.memory_trouble),
+    slow: asList(answer.slow, asFinding),
   }
+}
+
+function asFinding(value: unknown): DelayFinding | undefined {
+  const fields = (value ?? {}) as Answer
+  const kind = DELAY_KINDS.find(each => each === fields['kind'])
+  const member = asNumber(fields['member'])
+  if (kind === undefined || member === undefined) return undefined
+  const others = asList(fields['others'], asNumber)
+  return { kind, member, others, delayMs: asNumber(fields['delay_ms']) ?? 0 }
 }
 
 /** The answer to `disks`, a command that Apache lacks. */

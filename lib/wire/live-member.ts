@@ -75,6 +75,7 @@ export function liveMemberOf(
     setAside: zab.setAside.length === 0 ? undefined : zab.setAside,
     diskTrouble: zab.diskProblem,
     memoryTrouble: zab.memoryProblem,
+    slow: zab.slow.length === 0 ? undefined : zab.slow,
   })
   const role = roleOf(monitor)
   if (role === 'looking') return { ...silentMember(known, role, refusal), ...alerts, disk }

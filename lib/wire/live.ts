@@ -2,6 +2,8 @@
  * The messages on the WebSocket `/live` of a member, as JSON: its own state and that of the other
  * members, for the dashboard and `zk top`. Unknown values are null.
  */
+import type { ExpiryRow } from './expired-sessions.ts'
+import type { DelayFinding } from './slow-members.ts'
 import type { Figure, Top } from './top.ts'
 
 export type Role =
@@ -41,6 +43,8 @@ export interface Member {
   readonly split?: string
   /** What the member refuses for lack of memory. Absent if it has enough. */
   readonly memoryTrouble?: string
+  /** The members and links that this member has found to be slow. Absent if there are none. */
+  readonly slow?: readonly DelayFinding[]
   /**
    * True if the member counts as `down` although it accepts connections, because its process or
    * machine hangs.
@@ -145,7 +149,7 @@ export interface WatchRow {
 /** A query from the dashboard. `from` and `count` select the rows that the page shows. */
 export type LiveQuestion =
   | {
-      readonly ask: 'sessions'
+      readonly ask: 'sessions' | 'expiries'
       readonly from: number
       readonly count: number
       readonly filter: string
@@ -204,6 +208,6 @@ export type LiveMessage =
   /** Members whose state has changed. */
   | { readonly type: 'members'; readonly members: readonly Member[] }
   | { readonly type: 'event'; readonly event: LiveEvent }
-  | LiveAnswer<SessionRow | WatchRow>
+  | LiveAnswer<SessionRow | WatchRow | ExpiryRow>
   | TopAnswer
   | QueryError

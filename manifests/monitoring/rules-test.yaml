@@ -85,6 +85,28 @@ tests:
           - labels: "{}"
             value: 1
   - interval: 1m
+    name: ZkMemberSlow fires
+    input_series:
+      - series: zkcluster_slow_member{member="2",kind="network",zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkMemberSlow",alertstate="firing"}) > bool 0
+        eval_time: 7m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
+    name: ZkQuorumPortClosed fires
+    input_series:
+      - series: zkcluster_slow_member{member="2",kind="quorumPort",zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkQuorumPortClosed",alertstate="firing"}) > bool 0
+        eval_time: 10m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
     name: ZkMemoryFull fires
     input_series:
       - series: zkcluster_tree_bytes{zk_cluster="zk",namespace="apps",pod="zk-0"}

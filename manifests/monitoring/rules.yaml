@@ -68,6 +68,26 @@ groups:
             humanizeDuration }}"
           description: The member cannot acknowledge writes. Check its disk and its host.
           runbook_url: "docs/troubleshooting/alerts.md#zkdiskhangs"
+      - alert: ZkMemberSlow
+        expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind!="quorumPort",zk_cluster!=""})
+          > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}
+          description: Run zk status, which names the member or link and its delay.
+          runbook_url: "docs/troubleshooting/alerts.md#zkmemberslow"
+      - alert: ZkQuorumPortClosed
+        expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind="quorumPort",zk_cluster!=""})
+          > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Other members cannot connect to the quorum port of member {{ $labels.member }}
+          description: Elections take longer. Open that port in the firewall for all other members.
+          runbook_url: "docs/troubleshooting/alerts.md#zkquorumportclosed"
       - alert: ZkMemoryFull
         expr: zkcluster_tree_bytes{zk_cluster!=""} >= zkcluster_tree_max_bytes{zk_cluster!=""} or
           zkcluster_watches_bytes{zk_cluster!=""} >= zkcluster_watches_max_bytes{zk_cluster!=""}

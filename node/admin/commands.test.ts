@@ -20,7 +20,7 @@ function keysOf(name: string, view: AdminView = fakeView()): string[] {
 
 test('the commands are those that Apache 3.9.6 lists, and our own', () => {
   const listed =
-    'configuration connection_stat_reset connections dirs disk disks dump environment get_trace_mask hand_over hash ' +
+    'configuration connection_stat_reset connections delays dirs disk disks dump environment expiries get_trace_mask hand_over hash ' +
     'initial_configuration is_read_only last_snapshot leader log_level monitor ' +
     'observer_connection_stat_reset observers outlook recover restore ruok server_stats set_trace_mask shed_connections snapshot ' +
     'stat_reset stats system_properties top voting_view watch_summary watches watches_by_path zabstate'
@@ -55,9 +55,11 @@ test('without a quorum, only commands that need no server are answered', () => {
     name => findCommand(name) !== undefined && answerOf(name, view)['error'] !== error,
   )
   assert.deepEqual(answered, [
+    'delays',
     'disk',
     'disks',
     'environment',
+    'expiries',
     'get_trace_mask',
     'set_trace_mask',
     'system_properties',

@@ -1,6 +1,7 @@
 /** The commands of the AdminServer, and how it finds and answers them by the name in the URL. */
 
 import type { Pieces } from '../../lib/base/slices.ts'
+import { CAUSE_COMMANDS } from './cause-commands.ts'
 import { CLIENT_COMMANDS } from './client-commands.ts'
 import type { Command, Query } from './command.ts'
 import { JsonEntries, type JsonValue, printJson } from './json.ts'
@@ -24,6 +25,7 @@ const COMMANDS: readonly Command[] = [
   ...CLIENT_COMMANDS,
   ...QUORUM_COMMANDS,
   ...LOAD_COMMANDS,
+  ...CAUSE_COMMANDS,
 ]
 
 const BY_NAME: ReadonlyMap<string, Command> = new Map(

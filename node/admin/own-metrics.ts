@@ -84,6 +84,46 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
   )
 }
 
+/** Our gauges about the delays between members. They have labels, and only ensembles have them. */
+export const DELAY_GAUGES = {
+  zkcluster_slow_member:
+    '1 for each lasting problem that this member has found. The label `member` names the culprit, and `kind` is `cpu`, `network`, `link` or `quorumPort`. For a link, `peer` is its other end.',
+  zkcluster_round_trip_seconds:
+    'The mean round trip from this member to the member in the label `peer`, in the last six seconds.',
+  zkcluster_write_estimate_seconds:
+    'How long a write would take if the voter in the label `member` were the leader.',
+  zkcluster_process_delay_seconds:
+    "How late this member's timers are on average, which shows pauses and a lack of CPU.",
+} as const
+
+export interface DelaySample {
+  readonly name: keyof typeof DELAY_GAUGES
+  readonly labels: Readonly<Record<string, number | string>>
+  readonly value: number
+}
+
+export function readDelayGauges(view: AdminView): readonly DelaySample[] {
+  const delays = view.delays()
+  const own = delays?.reports.get(view.quorum()?.peerId ?? -1)
+  if (delays === undefined || own === undefined) return []
+  const samples: DelaySample[] = []
+  for (const { kind, member, others } of delays.findings) {
+    const labels = { member, kind, ...(kind === 'link' && { peer: others.join() }) }
+    samples.push({ name: 'zkcluster_slow_member', labels, value: 1 })
+  }
+  for (const { to: peer, meanMs } of own.links) {
+    samples.push({ name: 'zkcluster_round_trip_seconds', labels: { peer }, value: meanMs / 1000 })
+  }
+  for (const [member, ms] of delays.writeMs) {
+    if (!Number.isFinite(ms)) continue
+    samples.push({ name: 'zkcluster_write_estimate_seconds', labels: { member }, value: ms / 1000 })
+  }
+  return [
+    ...samples,
+    { name: 'zkcluster_process_delay_seconds', labels: {}, value: own.cpuMs / 1000 },
+  ]
+}
+
 /** Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds `zk_`. */
 export const MNTR_GAUGES = {
   memory_limit_bytes: 'The memory that the member may use in total.',

@@ -13,6 +13,7 @@ import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import { lastWriteTime } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'
+import { findingFields } from './cause-commands.ts'
 import { type Command, change, command } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView, HostAndPort, MemberView } from './view.ts'
@@ -48,7 +49,12 @@ export const QUORUM_COMMANDS: readonly Command[] = [
         .map(member => [String(member.id), memberFields(member)]),
     ),
   })),
-  command('zabstate', [], view => ({ ...zabState(view), ...problemFields(view) }), false),
+  command(
+    'zabstate',
+    [],
+    view => ({ ...zabState(view), ...problemFields(view), ...slowFields(view) }),
+    false,
+  ),
 ]
 
 function observerFields({ id, traffic }: ObserverLink): ObserverFields & JsonObject {
@@ -101,6 +107,11 @@ function problemFields(view: AdminView): ProblemFields {
   if (problem !== undefined) fields.disk_trouble = problem
   if (memoryProblem !== undefined) fields.memory_trouble = memoryProblem
   return fields
+}
+
+function slowFields(view: AdminView): JsonObject {
+  const findings = view.delays()?.findings ?? []
+  return findings.length === 0 ? {} : { slow: findings.map(findingFields) }
 }
 
 /**

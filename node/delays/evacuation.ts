@@ -1,6 +1,6 @@
 /** Decides when a follower or observer that is slow sends its clients to the other members. */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { DelayFinding } from './findings.ts'
+import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 
 /** The share of the remaining clients in each round, so that they don't all reconnect at once. */
 const ROUND_PERCENTAGES = [25, 50, 100]

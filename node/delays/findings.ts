@@ -1,23 +1,10 @@
 /** Names the members and links that are to blame for slow requests. */
 import type { PeerId } from '../../lib/wire/ids.ts'
+import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 import { cpuDelayMs, isPortClosed, linkBetween, type Reports } from './estimate.ts'
 
 /** No two places on earth are this far apart. */
 const DISTANCE_MOST_MS = 500
-
-export interface DelayFinding {
-  /**
-   * - `cpu`: the member's process pauses, or gets too little CPU.
-   * - `network`: all its links lose or delay packets, while the others reach each other well.
-   * - `link`: its link to `others[0]` does.
-   * - `quorumPort`: the `others` can't connect to its quorum port.
-   */
-  readonly kind: 'cpu' | 'network' | 'link' | 'quorumPort'
-  readonly member: PeerId
-  readonly others: readonly PeerId[]
-  /** The mean delay or round trip. It is 0 for a closed port. */
-  readonly delayMs: number
-}
 
 /** What is wrong at this moment. `voters` are the members that measure all links between them. */
 export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonly DelayFinding[] {
@@ -73,25 +60,4 @@ function linkFindings(
     findings.push({ kind: 'link', member: ends[0], others: [ends[1]], delayMs })
   }
   return findings
-}
-
-/** Identifies a finding from one moment to the next. */
-export function keyOf({ kind, member, others }: DelayFinding): string {
-  return `${kind} ${member} ${kind === 'link' ? others.join() : ''}`
-}
-
-/** One or two sentences for an administrator. */
-export function findingText({ delayMs, kind, member, others }: DelayFinding): string {
-  const ms = `${Math.round(delayMs)} ms`
-  if (kind === 'cpu') {
-    return `Member ${member} pauses or gets too little CPU, so that its work waits ${ms} on average.`
-  }
-  if (kind === 'network') {
-    return `The network of member ${member} loses or delays packets: its round trips to the other members take ${ms} or more.`
-  }
-  if (kind === 'link') {
-    return `The link between members ${member} and ${others.join()} loses or delays packets: a round trip takes ${ms}.`
-  }
-  const callers = `${others.length === 1 ? 'Member' : 'Members'} ${others.join(', ')}`
-  return `${callers} can't connect to the quorum port of member ${member}, and couldn't follow it if it became the leader. Check the firewall.`
 }

@@ -6,9 +6,10 @@
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
+import { type DelayFinding, findingText, keyOf } from '../../lib/wire/slow-members.ts'
+import { cpuDelayMs, isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
 import { Evacuation, isSlowerThanOthers } from '../delays/evacuation.ts'
-import { type DelayFinding, findingsOf, findingText, keyOf } from '../delays/findings.ts'
+import { findingsOf } from '../delays/findings.ts'
 import { Lasting } from '../delays/lasting.ts'
 import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measurements.ts'
 import type { Peer, PeerDescription } from '../zab/peer.ts'
@@ -23,6 +24,9 @@ const RETRY_MS = 2000
 /** The successor's answers cross the slow link several times. */
 const SUCCESSOR_ROUND_TRIPS = 3
 const SUCCESSOR_WAIT_MOST_MS = 10_000
+
+/** The longest pause of a process is a few times the mean delay of its timers. */
+const PAUSES_IN_WRITE = 4
 
 interface DelayWatchOptions {
   readonly me: PeerId
@@ -54,6 +58,7 @@ export class DelayWatch {
   readonly #findings = new Lasting<DelayFinding>()
   readonly #slowAsLeader = new Lasting<true>()
   readonly #evacuation = new Evacuation()
+  #dueMs = Number.POSITIVE_INFINITY
   #alarm: Alarm | undefined = undefined
   /** The last automatic hand-over that this member has begun. */
   #attempt: { readonly epoch: number; readonly endsAtMs: number } | undefined = undefined
@@ -67,6 +72,7 @@ export class DelayWatch {
   start(): void {
     const { clock, timers } = this.#options
     const dueMs = clock.monotonicMs() + PING_EVERY_MS
+    this.#dueMs = dueMs
     this.#alarm = timers.after(PING_EVERY_MS, () => {
       this.start()
       const nowMs = clock.monotonicMs()
@@ -89,6 +95,14 @@ export class DelayWatch {
     const reports = this.measurements.reports(clock.monotonicMs())
     const writeMs = this.#estimate(reports, voterIds(peer.describe()))
     return { reports, writeMs, findings: [...this.#findings.lasting.values()] }
+  }
+
+  /** A write of the log may seem to take this long only because the process keeps pausing. */
+  get excusedWriteMs(): number {
+    const { clock, me } = this.#options
+    const nowMs = clock.monotonicMs()
+    const cpuMs = cpuDelayMs(this.measurements.reports(nowMs), me)
+    return Math.max(0, nowMs - this.#dueMs) + PAUSES_IN_WRITE * cpuMs
   }
 
   /** The voters under which writes would be clearly slower than under another successor. */

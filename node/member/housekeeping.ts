@@ -53,6 +53,8 @@ interface Lead {
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
   readonly writer: StallWatchOptions['writer']
+  /** See `DelayWatch.excusedWriteMs`. */
+  readonly excusedWriteMs?: () => number
 }
 
 export class Housekeeping {
@@ -105,6 +107,7 @@ export class Housekeeping {
       writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
       thresholdMs: storage.fsyncWarningThresholdMs,
+      excusedMs: () => lead.excusedWriteMs?.() ?? 0,
     })
     this.memory = new MemoryReport(pipeline, ports.log)
     this.setAside = new SetAsideWatch(ports.disk, dirs, pipeline.ports.clock, ports.log)

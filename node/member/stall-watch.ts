@@ -19,6 +19,8 @@ export interface StallWatchOptions {
   readonly committed: () => Zxid
   /** A longer write counts as stalled. */
   readonly thresholdMs: number
+  /** The part of a write's duration that pauses of the process may explain. */
+  readonly excusedMs?: () => number
 }
 
 export class StallWatch {
@@ -43,7 +45,8 @@ export class StallWatch {
   }
 
   get isStalled(): boolean {
-    return this.writingForMs > this.#options.thresholdMs
+    const { excusedMs, thresholdMs } = this.#options
+    return this.writingForMs > thresholdMs && this.writingForMs > thresholdMs + (excusedMs?.() ?? 0)
   }
 
   /** Call this every `intervalMs`. Calls are counted, so a pause of the process adds nothing. */

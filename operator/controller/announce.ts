@@ -11,6 +11,7 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
   DataAtRisk: 'True',
   DataSetAside: 'True',
   MemoryShort: 'True',
+  MemberSlow: 'True',
   BudgetConflict: 'True',
   BackupHealthy: 'False',
 }

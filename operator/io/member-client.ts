@@ -178,6 +178,7 @@ export function answerOf(
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,
+    ...(zab.slow.length > 0 && { slow: zab.slow }),
     setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
   }

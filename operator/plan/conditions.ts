@@ -4,6 +4,7 @@
 
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { hex } from '../../lib/wire/ids.ts'
+import { culpritText, mergedFindings } from '../../lib/wire/slow-members.ts'
 import { formatTime } from '../api/time.ts'
 import type { Condition } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
@@ -46,6 +47,13 @@ import {
   voterPods,
   voterSetOf,
 } from './world.ts'
+
+const SLOW_REASONS = {
+  cpu: 'SlowProcess',
+  network: 'SlowNetwork',
+  link: 'SlowLink',
+  quorumPort: 'QuorumPortClosed',
+} as const
 
 type Question = (observed: Observed, plan: Plan) => Finding
 
@@ -224,6 +232,20 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
           'AtLimit',
           `${pod.name}: ${pod.answer?.memoryProblem}; see docs/troubleshooting/memory.md`,
         )
+  },
+  MemberSlow: ({ pods }) => {
+    const slow = mergedFindings(pods.flatMap(({ answer }) => answer?.slow ?? []))
+    const [first] = slow
+    if (first === undefined) return no('NoDelays', 'no member reports a slow member or link')
+    const podOf = (id: number): string =>
+      pods.find(pod => pod.id === id)?.name ?? 'not in this ZkCluster'
+    const texts = slow.map(
+      each => `${culpritText(each)} Member ${each.member} is ${podOf(each.member)}.`,
+    )
+    return yes(
+      SLOW_REASONS[first.kind],
+      `${texts.join(' ')} See docs/troubleshooting/slow-requests.md`,
+    )
   },
   BudgetConflict: budgetFinding,
   Degraded: (observed, { step, desired, gate }) => {

@@ -2,9 +2,11 @@
  * The operator's port to the members: the answers of their admin commands, one conditional
  * reconfiguration, the hand-over of leadership, the shedding of clients, and the recovery.
  */
+
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
+import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 
 export type MemberRole = 'leader' | 'follower' | 'observer' | 'looking'
 
@@ -89,6 +91,8 @@ export interface MemberAnswer {
   readonly setAside: readonly string[]
   /** What the member refuses for lack of memory. */
   readonly memoryProblem?: string | undefined
+  /** The members and links that it has found to be slow. Reported from 0.5.0 on. */
+  readonly slow?: readonly DelayFinding[]
   /** The error code for each member's name that it couldn't resolve. Reported from 0.5.0 on. */
   readonly failedLookups?: Readonly<Record<string, string>>
   /** Only from a member that started during a migration. */

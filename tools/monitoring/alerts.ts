@@ -257,6 +257,25 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     holdsAfterMinutes: 1,
   },
   {
+    name: 'ZkMemberSlow',
+    severity: 'warning',
+    // Several members report the same finding, and the slow one may not be scraped at all.
+    expr: `max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind!="quorumPort",%own%}) > 0`,
+    for: '2m',
+    summary: 'Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}',
+    description: 'Run zk status, which names the member or link and its delay.',
+    fires: { [`zkcluster_slow_member${M.replace('{', '{member="2",kind="network",')}`]: '1x20' },
+  },
+  {
+    name: 'ZkQuorumPortClosed',
+    severity: 'warning',
+    expr: `max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind="quorumPort",%own%}) > 0`,
+    for: '5m',
+    summary: 'Other members cannot connect to the quorum port of member {{ $labels.member }}',
+    description: 'Elections take longer. Open that port in the firewall for all other members.',
+    fires: { [`zkcluster_slow_member${M.replace('{', '{member="2",kind="quorumPort",')}`]: '1x20' },
+  },
+  {
     name: 'ZkMemoryFull',
     severity: 'critical',
     expr: `zkcluster_tree_bytes${ZK} >= zkcluster_tree_max_bytes${ZK} or zkcluster_watches_bytes${ZK} >= zkcluster_watches_max_bytes${ZK}`,

@@ -67,6 +67,26 @@ rules:
         humanizeDuration }}"
       description: The member cannot acknowledge writes. Check its disk and its host.
       runbook_url: "%runbookUrl%#zkdiskhangs"
+  - alert: ZkMemberSlow
+    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind!="quorumPort",%own%})
+      > 0
+    for: 2m
+    labels:
+      severity: warning
+    annotations:
+      summary: Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}
+      description: Run zk status, which names the member or link and its delay.
+      runbook_url: "%runbookUrl%#zkmemberslow"
+  - alert: ZkQuorumPortClosed
+    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind="quorumPort",%own%})
+      > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: Other members cannot connect to the quorum port of member {{ $labels.member }}
+      description: Elections take longer. Open that port in the firewall for all other members.
+      runbook_url: "%runbookUrl%#zkquorumportclosed"
   - alert: ZkMemoryFull
     expr: zkcluster_tree_bytes{%own%} >= zkcluster_tree_max_bytes{%own%} or
       zkcluster_watches_bytes{%own%} >= zkcluster_watches_max_bytes{%own%}

@@ -14,7 +14,7 @@ import type { MemberReplies } from '../../status.ts'
 const SERVING_MS = 500
 const TEXT_MAX = 4000
 
-type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'unchecked'>
+type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'>
 
 /**
  * Collects a member's reports. `srvr` is '' if the client port has not answered, which a lack of
@@ -43,6 +43,7 @@ export async function reportsOf(
   return {
     ...(split === undefined ? {} : { split: { admin, id, reason: split } }),
     ...(isOut && reason !== undefined ? { refusal: { admin, id, reason } } : {}),
+    ...(state.slow.length === 0 ? {} : { slow: state.slow }),
     ...problems,
   }
 }

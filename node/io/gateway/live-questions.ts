@@ -9,7 +9,7 @@ import type { AdminView, ConnectionView, Groups } from '../../admin/view.ts'
 import type { Clients, RemoteSession, RemoteWatches } from './remote-clients.ts'
 
 export interface ParsedQuestion {
-  readonly ask: 'sessions' | 'watches' | 'top'
+  readonly ask: 'sessions' | 'watches' | 'top' | 'expiries'
   readonly id: number
   readonly from: number
   readonly count: number
@@ -47,8 +47,8 @@ export function parseQuestion(text: string): ParsedQuestion | string {
     by = 'requests',
   } = given as Partial<ParsedQuestion>
   if (!isCount(id)) return 'id: expected a whole number'
-  if (ask !== 'sessions' && ask !== 'watches' && ask !== 'top')
-    return 'ask: expected sessions, watches or top'
+  if (ask !== 'sessions' && ask !== 'watches' && ask !== 'top' && ask !== 'expiries')
+    return 'ask: expected sessions, watches, top or expiries'
   if (!FIGURES.includes(by)) return `by: expected one of ${FIGURES.join(', ')}`
   if (!isCount(from) || !isCount(count)) return 'from and count: expected whole numbers'
   if (typeof filter !== 'string' || typeof path !== 'string')

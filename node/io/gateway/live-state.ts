@@ -4,6 +4,7 @@ import { askJson } from '../../../lib/base/io/ask.ts'
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Slices } from '../../../lib/base/slices.ts'
 import type { Answer } from '../../../lib/wire/admin-answers.ts'
+import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import {
   type LiveEvent,
   type LiveMessage,
@@ -197,6 +198,10 @@ export class LiveState {
       return
     }
     viewer.asked++
+    if (question.ask === 'expiries') {
+      void this.#answerExpiries(socket, viewer, question)
+      return
+    }
     if (question.ask === 'top') {
       void this.#answerTop(socket, viewer, question)
       return
@@ -212,17 +217,42 @@ export class LiveState {
     viewer: Viewer,
     { id, by, count }: ParsedQuestion,
   ): Promise<void> {
+    const top = topOf(await this.#askAll('top'), by, count)
+    viewer.asked--
+    this.#send(socket, { type: 'answer', id, ...top })
+  }
+
+  async #answerExpiries(
+    socket: WebSocket,
+    viewer: Viewer,
+    question: ParsedQuestion,
+  ): Promise<void> {
+    const { id, count, filter, from } = question
+    const answers = await this.#askAll('expiries')
+    const all = expiryRows(
+      answers.map(([, answer]) => answer ?? {}),
+      filter,
+    )
+    const missing = answers
+      .filter(([, answer]) => answer?.['error'] !== null)
+      .map(([member]) => ({ member, reason: 'it has not listed its expired sessions' }))
+    const rows = all.slice(from, from + count)
+    viewer.asked--
+    this.#send(socket, { type: 'answer', id, total: all.length, rows, missing })
+  }
+
+  /** Runs a command of the AdminServer on every member, beginning with this one. */
+  async #askAll(command: string): Promise<readonly (readonly [number, Answer | undefined])[]> {
     const { view } = this.#options
-    const own = JSON.parse([...runCommand('top', view, new Map())].join('')) as Answer
+    const own = JSON.parse([...runCommand(command, view, new Map())].join('')) as Answer
     const others = await Promise.all(
       [...this.#otherUrls()].map(async ([member, url]) => {
-        const answer = url === undefined ? undefined : await askJson(`${url}/top`, TOP_ANSWER_MS)
+        const answer =
+          url === undefined ? undefined : await askJson(`${url}/${command}`, TOP_ANSWER_MS)
         return [member, answer] as const
       }),
     )
-    const top = topOf([[view.quorum()?.peerId ?? 0, own], ...others], by, count)
-    viewer.asked--
-    this.#send(socket, { type: 'answer', id, ...top })
+    return [[view.quorum()?.peerId ?? 0, own], ...others]
   }
 
   #otherUrls(): CommandUrls {

@@ -18,7 +18,12 @@ import {
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../../lib/base/slices.ts'
 import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
-import { readStateGauges, STATE_GAUGES } from '../../admin/own-metrics.ts'
+import {
+  DELAY_GAUGES,
+  readDelayGauges,
+  readStateGauges,
+  STATE_GAUGES,
+} from '../../admin/own-metrics.ts'
 import type { AdminView, PrometheusSample, PrometheusView } from '../../admin/view.ts'
 import { openDescriptors } from '../process/system-info.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
@@ -168,12 +173,18 @@ function toFamily({ name, help, type, values }: Collected): Family {
 }
 
 function stateFamilies(view: AdminView): Family[] {
-  return readStateGauges(view).map(([name, value]) => ({
-    name,
-    help: STATE_GAUGES[name],
-    type: 'gauge',
-    samples: [{ name, labels: [], value }],
-  }))
+  const states = readStateGauges(view).map(
+    ([name, value]): Family => ({
+      name,
+      help: STATE_GAUGES[name],
+      type: 'gauge',
+      samples: [{ name, labels: [], value }],
+    }),
+  )
+  const delays = [...Map.groupBy(readDelayGauges(view), ({ name }) => name)].map(([name, values]) =>
+    toFamily({ name, help: DELAY_GAUGES[name], type: 'gauge', values }),
+  )
+  return [...states, ...delays]
 }
 
 /**

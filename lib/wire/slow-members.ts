@@ -1,0 +1,62 @@
+/** The members and links that are to blame for slow requests, as `zabstate` reports them. */
+import type { PeerId } from './ids.ts'
+
+/**
+ * - `cpu`: the member's process pauses, or gets too little CPU.
+ * - `network`: all its links lose or delay packets, while the others reach each other well.
+ * - `link`: its link to `others[0]` does.
+ * - `quorumPort`: the `others` can't connect to its quorum port.
+ */
+export const DELAY_KINDS = ['cpu', 'network', 'link', 'quorumPort'] as const
+
+export interface DelayFinding {
+  readonly kind: (typeof DELAY_KINDS)[number]
+  readonly member: PeerId
+  readonly others: readonly PeerId[]
+  /** The mean delay or round trip. It is 0 for a closed port. */
+  readonly delayMs: number
+}
+
+/** Identifies a finding from one moment to the next, and between the members that report it. */
+export function keyOf({ kind, member, others }: DelayFinding): string {
+  return `${kind} ${member} ${kind === 'link' ? others.join() : ''}`
+}
+
+/** Combines the findings of several members. An observer sees only a part of a member's problem. */
+export function mergedFindings(reported: readonly DelayFinding[]): readonly DelayFinding[] {
+  const all = [...new Map(reported.map(finding => [keyOf(finding), finding])).values()]
+  const slow = all.filter(({ kind }) => kind === 'cpu' || kind === 'network')
+  const isExplained = ({ kind, member, others }: DelayFinding): boolean =>
+    kind === 'link' && slow.some(each => [member, ...others].includes(each.member))
+  return all.filter(finding => !isExplained(finding))
+}
+
+/** A sentence that doesn't change with each measurement. */
+export function culpritText({ kind, member, others }: DelayFinding): string {
+  if (kind === 'cpu') return `Member ${member} keeps pausing, or gets too little CPU.`
+  if (kind === 'network') return `The network of member ${member} loses or delays packets.`
+  if (kind === 'link') {
+    return `The link between members ${member} and ${others.join()} loses or delays packets.`
+  }
+  const callers = `${others.length === 1 ? 'member' : 'members'} ${others.join(', ')}`
+  return `The quorum port of member ${member} can't be reached from ${callers}.`
+}
+
+/** Like `culpritText`, with a second sentence that says how bad it is. */
+export function findingText(finding: DelayFinding): string {
+  const ms = `${Math.round(finding.delayMs)} ms`
+  const effects = {
+    cpu: `Its work waits ${ms} on average.`,
+    network: `Its round trips to the other members take ${ms} or more.`,
+    link: `A round trip takes ${ms} on average.`,
+    quorumPort: 'Elections take longer, because that member is elected in vain.',
+  }
+  return `${culpritText(finding)} ${effects[finding.kind]}`
+}
+
+export const DELAY_REMEDIES: Readonly<Record<DelayFinding['kind'], string>> = {
+  cpu: "Check the member's CPU limit, and whether its machine is overloaded or swaps.",
+  network: 'Check the network interface of that machine, its switch port, and what else it sends.',
+  link: 'Check the route between these two machines.',
+  quorumPort: 'Open the first port of its server.N line, usually 2888, for all other members.',
+}
