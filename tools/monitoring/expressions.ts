@@ -7,7 +7,7 @@ const NO_METRICS: ReadonlySet<string> = new Set(
   (
     'sum count by rate increase changes floor time unless and or on absent predict_linear min max ' +
     'histogram_quantile clamp_min label_join label_replace group group_left ignoring offset m bool ' +
-    'le step type namespace cluster zk_cluster persistentvolumeclaim'
+    'le step type kind member namespace cluster zk_cluster persistentvolumeclaim'
   ).split(' '),
 )
 
