@@ -57,7 +57,7 @@ async function playOnce(
   const { pauseMs, needless } = outcome
   const pause = Number.isFinite(pauseMs)
     ? `no writes for ${seconds(pauseMs)}`
-    : 'writes never resumed'
+    : 'no writes for over 2 min'
   const isWell = pauseMs <= outage.boundMs && needless.length === 0
   return { text: [pause, ...needless].join('; '), isWell }
 }
