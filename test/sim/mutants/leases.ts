@@ -109,7 +109,7 @@ export const LEASES: readonly Mutant[] = [
   {
     name: 'the connection of a silent client ends only with its session',
     file: 'node/pipeline/expiry.ts',
-    find: "sessions.attached.get(id)?.reset('no request within the session timeout')",
+    find: 'sessions.attached.get(id)?.reset(NO_REQUEST)',
     replace: '',
     scene: DEAF,
   },
