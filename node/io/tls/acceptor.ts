@@ -16,6 +16,7 @@ import type { TlsConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
 import { alsoOffersTls12 } from './client-hello.ts'
 import type { TlsCredentials } from './credentials.ts'
+import { peerCertificateOf } from './peer-certificate-of.ts'
 import { isNamedBy } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
@@ -207,7 +208,7 @@ class Acceptor {
   async #verify(socket: TLSSocket): Promise<string | undefined> {
     const { clientAuth, clientHostnameVerification } = this.#rules
     const { allowReverseDnsLookup } = this.#credentials.config
-    const certificate = socket.getPeerX509Certificate()
+    const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return clientAuth === 'need' ? this.#missing : undefined
     const rejection = this.#credentials.verifyPeer(socket, 'client')
     if (rejection !== undefined) return `its certificate: ${rejection}`

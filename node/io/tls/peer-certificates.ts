@@ -8,6 +8,7 @@ import {
   type Side,
   type Trust,
 } from './certificate-path.ts'
+import { peerCertificateOf } from './peer-certificate-of.ts'
 import { AS_JAVA, weaknessOf } from './weakness.ts'
 
 /** Longer than any path to an authority. */
@@ -33,7 +34,7 @@ export class PeerCertificates {
 
   /** The problem with the certificate of a handshake; undefined: none. */
   verifyPeer(socket: TLSSocket, side: Side): string | undefined {
-    const certificate = socket.getPeerX509Certificate()
+    const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return 'there is none'
     const { strength, weakKey, authorities } = this.#trust
     const shown = issuersOf(certificate)
@@ -56,7 +57,7 @@ export class PeerCertificates {
 
   /** Whether these authorities also certify a client that another check has accepted. */
   isVouchedFor(socket: TLSSocket): boolean {
-    const certificate = socket.getPeerX509Certificate()
+    const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return false
     return this.#judge(certificate, issuersOf(certificate), 'client') === undefined
   }

@@ -9,6 +9,7 @@ import { type LinkAddress, type LinkSecurity, PLAINTEXT } from '../links/link-se
 import { lookupMember } from '../net/member-lookup.ts'
 import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
+import { peerCertificateOf } from './peer-certificate-of.ts'
 import { isNamedBy, serverNameOf } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
@@ -72,7 +73,7 @@ function openSecure(
       socket.destroy(new Error(`certificate of ${host}: ${rejection}`))
       return
     }
-    const certificate = socket.getPeerX509Certificate()
+    const certificate = peerCertificateOf(socket)
     const peer = { address: socket.remoteAddress ?? '', host }
     const isNamed =
       !hostnameVerification ||

@@ -75,6 +75,11 @@ test('a weak key is reported with its file and a remedy, or allowed', async () =
   const good = textOf(AUTHORITY.issue({ name: 'good' }))
   equal((await load(short + good)).certificate.subject, 'CN=good')
   told.splice(0)
-  await load(textOf(AUTHORITY.issue({ name: 'sha1', digest: 'sha1' })))
+  const loading = load(textOf(AUTHORITY.issue({ name: 'sha1', digest: 'sha1' })))
+  // The OpenSSL of Node.js 24.9 refuses to present such a certificate at all.
+  if (process.versions.node.startsWith('24.9.')) {
+    return rejects(loading, /CN=sha1 has a signature with SHA-1.*allowWeakCertificates=true$/)
+  }
+  await loading
   deepEqual(told, ['CN=sha1 has a signature with SHA-1, SHA-256 is needed'])
 })
