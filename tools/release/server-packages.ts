@@ -4,6 +4,7 @@
  */
 import {
   cpSync,
+  globSync,
   mkdirSync,
   readdirSync,
   readFileSync,
@@ -93,6 +94,7 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   addLibatomic(arch, join(home, 'lib', 'libatomic'), join(work, 'libatomic'))
   for (const file of ['conf/zoo_sample.cfg', 'systemd/default']) copyText(file, join(home, file))
   for (const unit of UNITS) copyText(`systemd/${unit}`, join(home, 'systemd', unit))
+  tidy(home)
   resetModes(home)
   const file = join(out, `${name}-linux-${arch}`)
   run(['tar', '--owner=0', '--group=0', '-cf', `${file}.tar`, '-C', work, name])
@@ -105,7 +107,7 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   run([
     'dpkg-deb',
     '--root-owner-group',
-    isFast ? '-Znone' : '-Zxz',
+    ...(isFast ? ['-Zgzip', '-z1'] : ['-Zxz']),
     '--build',
     root,
     `${file}.deb`,
@@ -153,6 +155,16 @@ function addNativeFiles(home: string, work: string, cpu: string): void {
   for (const name of ['koffi', `@koromix/koffi-linux-${cpu}`]) {
     cpSync(join(koffi, 'node_modules', name), join(home, 'node_modules', name), { recursive: true })
   }
+}
+
+/** Removes what npm packages bring but no server needs. Only the commands start JavaScript. */
+function tidy(home: string): void {
+  const unused = ['**/.{npmignore,gitattributes,gitignore}', '@koromix/*/musl_*']
+  const modules = join(home, 'node_modules')
+  for (const path of globSync(unused, { cwd: modules })) {
+    rmSync(join(modules, path), { recursive: true })
+  }
+  run(['find', modules, join(home, 'dist'), '-type', 'f', '-exec', 'chmod', 'a-x', '{}', '+'])
 }
 
 function addDebianFiles(root: string, arch: string): void {

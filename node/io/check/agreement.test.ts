@@ -14,7 +14,7 @@ import { listen } from '../http/http-listen.ts'
 const MAIN = join(import.meta.dirname, '..', '..', 'main.ts')
 const SLOW = { skip: process.platform !== 'linux' && 'needs /proc', tags: ['slow'] }
 /** File permissions apply to root only in a process that lacks these capabilities. */
-const [PROGRAM = '', ...ARGS] = [
+const [PROGRAM, ...ARGS] = [
   ...(process.getuid?.() === 0 ? ['setpriv', '--bounding-set=-dac_override,-dac_read_search'] : []),
   process.execPath,
   MAIN,
