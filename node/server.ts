@@ -60,30 +60,36 @@ export interface ServerPorts {
   readonly loop?: EventLoop
   readonly random: Random
   readonly hash: Hash
-  /** Faster than the built-in CRC for long values. */
+  /** A native CRC, which is faster than the built-in one for long values. */
   readonly crc32?: Crc32
   readonly log: Log
   readonly audit: Audit
   readonly system: SystemInfo
-  /** Only called if an ensemble is configured. */
+  /** Creates the network between members. It is called only if an ensemble is configured. */
   readonly network: (quorum: QuorumConfig, memory: NetworkMemory) => Network
   readonly configFiles: ConfigFiles
-  /** Absent: the limits of the other voters are forgotten at a restart. */
+  /** Stores the other voters' tree limits. Without it, they are forgotten at a restart. */
   readonly treeLimits?: TreeLimitStore
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
-  /** The same for the subtrees to which they are confined. */
+  /** The subtrees to which users are confined, if those may change while the member runs. */
   readonly subtreesOf?: SubtreesOf | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
   readonly acceptor?: Acceptor | undefined
-  /** The oracle's present answer (`oraclePath`). Never rejects. Only called if that key is set. */
+  /**
+   * Returns the oracle's current answer, and never rejects. It is called only if `oraclePath` is
+   * set.
+   */
   readonly askOracle: () => Promise<boolean>
-  /** The member cannot continue: it must stop and report why. Called once. */
+  /** Called once if the member can't continue. The callee must stop it and report why. */
   readonly onFatal: (error: StorageError) => void
 }
 
 const POLL_MS = 1
-/** A member that sheds still serves, and each poll visits all chosen connections. */
+/**
+ * How often a member checks the connections that it sheds. It is still serving, and each check
+ * visits all of them.
+ */
 const SHED_POLL_MS = 10
 
 /** A member. It has recovered its data, and accepts connections once `serve` was called. */
@@ -101,7 +107,7 @@ export class Server {
   readonly #housekeeping: Housekeeping
   /** The present transaction log. A restore or a snapshot starts a new file. */
   #log: LogWriter | undefined = undefined
-  /** See `StandaloneDisk`. Undefined once it was called. */
+  /** See `StandaloneDisk`. It is cleared after its only call. */
   #onFirst: StandaloneDisk['onFirst'] = undefined
   #lastLogged: StandaloneDisk['lastLogged'] = undefined
 
@@ -208,7 +214,10 @@ export class Server {
     connectGauges(metrics, this.view)
   }
 
-  /** Starts to take part. Rejects if a port for other members cannot be bound. */
+  /**
+   * Starts serving, and joins the ensemble if there is one. Rejects if a port for other members
+   * can't be bound.
+   */
   async serve(): Promise<void> {
     this.#housekeeping.start()
     const { ensemble } = this
@@ -224,7 +233,7 @@ export class Server {
     this.#roleTasks.begin('standalone')
   }
 
-  /** Handles a new connection; undefined: it was refused. */
+  /** Handles a new connection. Returns undefined if it is refused. */
   accept(transport: Transport, remote: Remote, listener: Listener): Connection | undefined {
     const { pipeline } = this
     if (!pipeline.limits.connections.admits(listener, remote.address)) return undefined
@@ -271,7 +280,8 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // Its hand-over is stuck, or the others made it their leader without knowing that it stops.
+      // Don't wait if this member blocks writes, because its hand-over is stuck or the others have
+      // just elected it.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
@@ -375,7 +385,10 @@ export class Server {
     )
   }
 
-  /** On a standalone member, what is durable is committed. */
+  /**
+   * Creates the proposals of a standalone server, where a transaction is committed as soon as it is
+   * durable.
+   */
   #standalone(lastZxid: Zxid): Proposals {
     const log = this.#openLog(lastZxid, upTo => {
       deliver(this.pipeline, upTo)
@@ -428,10 +441,12 @@ export class Server {
         this.#roleTasks.begin(role)
         this.snapshots.resume()
         recordLostAcls(this.pipeline, this.snapshots)
-        // Not before: a disk that does not belong to the ensemble stays untouched.
+        // Snapshots start only now, so that a disk that doesn't belong to the ensemble stays
+        // untouched.
         this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())
-        // A person who has made the wrong choice looks for the folder at once.
+        // Check at once, because an administrator who chose the wrong history will look for the
+        // folder immediately.
         void this.#housekeeping.setAside.check()
       },
       onLooking: () => this.#roleTasks.end(),
@@ -499,7 +514,10 @@ export class Server {
     )
   }
 
-  /** If no other member can serve, this one goes on as long as it can. */
+  /**
+   * Tries to free disk space. If no other member can serve, this one continues for as long as it
+   * can.
+   */
   async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this
     const { space } = this.#housekeeping
@@ -518,7 +536,10 @@ export class Server {
     if (handOver !== undefined) await this.#until(() => handOver.poll(clock.monotonicMs()))
   }
 
-  /** Polls, each time after the pending socket events. Only for rare and short waits. */
+  /**
+   * Polls until a condition holds, each time after the pending socket events. Use it only for rare,
+   * short waits.
+   */
   async #until(isDone: () => boolean, pollMs: number = POLL_MS): Promise<void> {
     const { timers } = this.#ports
     for (;;) {

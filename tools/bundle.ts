@@ -16,24 +16,32 @@ const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), '..')
 const OUT: string = join(ROOT, 'dist')
 const BUILD: string = JSON.stringify(buildId())
 
-/** Production needs Node.js 24.9. */
+/** Source code that tests whether Node.js is older than 24.9, which production needs. */
 const IS_OLD: string = String.raw`/^(1?\d|2[0-3]|24\.[0-8])\./.test(process.versions.node)`
 
-/** Runs first in every file, because an old Node.js would otherwise fail with an unclear error. */
+/**
+ * The version check. It runs first in every file, because an old Node.js would otherwise fail with
+ * an unclear error.
+ */
 const NEEDS_NODE = `if (${IS_OLD}) {
   console.error('Node.js 24.9 or newer is needed, this is ' + process.version)
   process.exit(2)
 }`
 
-/** The servers of the npm package also run on older versions, for development and tests. */
+/**
+ * Build options for the servers of the npm package, which also run on older versions of Node.js,
+ * for development and tests.
+ */
 const FOR_NODE_20: BuildOptions = { target: 'node20', inject: ['tools/node-20-shims.js'] }
 
-/** This throws, because a library must not end the process of its user. */
+/**
+ * The version check of the library. It throws, because a library must not end its user's process.
+ */
 const NEEDS_NODE_20 = `if (process.getBuiltinModule === undefined) {
   throw new Error('A zkcluster server needs Node.js 20.16, 22.3 or newer, this is ' + process.version)
 }`
 
-/** CommonJS packages load Node.js's modules this way. */
+/** Defines `require`, with which bundled CommonJS packages load Node.js's modules. */
 const REQUIRE = `import { createRequire } from 'node:module'
 const require = createRequire(import.meta.url)`
 
@@ -92,7 +100,7 @@ const BUNDLES: readonly Bundle[] = [
     entries: ['cli/io/zk.ts', 'cli/io/zk-cli.ts'],
     folder: 'zk',
     target: 'node20',
-    // 62 MB. Users of `zk status --cluster` install it themselves.
+    // This package has 62 MB, so users of `zk status --cluster` install it themselves.
     external: ['@kubernetes/client-node'],
     banner: { js: REQUIRE },
   },

@@ -27,7 +27,7 @@ const DAY_MS = 86_400_000
 const DNS_NAME = 2
 const IP_ADDRESS = 7
 
-/** Covers all names and addresses of loopback. */
+/** A certificate subject with all names and addresses of loopback. */
 export const LOCALHOST: Omit<Subject, 'name'> = { hosts: ['localhost'], addresses: ['127.0.0.1'] }
 
 export class Authority {

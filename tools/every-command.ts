@@ -11,7 +11,10 @@ import { poll } from '../test/interop/harness/wait.ts'
 const SUPER = 'super:secret'
 const TIMEOUT_MS = 120_000
 
-/** One shell runs these, and exits with the code of the first one that fails. */
+/**
+ * The commands to try. One shell runs them all, and exits with the code of the first one that
+ * fails.
+ */
 const SCRIPT = `version; redo 0; help ls; completion bash; printwatches on; addauth digest ann:pw
   whoami; create -p /app/a one; set /app/a two; get -w /app/a; removewatches /app/a; addWatch /app
   stat /app; ls -R /app; tree /app; find --data two /app; du /app; cd /app; pwd; cd /; sync /
@@ -54,7 +57,10 @@ class Zk {
   }
 }
 
-/** `folder` has the package in its node_modules. Fails if `zk` has a command that isn't run. */
+/**
+ * Runs the commands with the given Node.js. `folder` has the package in its node_modules. Fails if
+ * `zk` has a command that isn't run.
+ */
 export async function runEveryCommand(node: string, folder: string): Promise<void> {
   const digest = `super:${createHash('sha1').update(SUPER).digest('base64')}`
   const cfg = {

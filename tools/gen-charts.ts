@@ -10,7 +10,7 @@ export const CHARTS: readonly string[] = ['zk-operator', 'zk-cluster']
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const
 
-/** Values with a fixed set of texts. */
+/** The chart values that allow only certain texts, with those texts. */
 const ENUMS: Readonly<Record<string, readonly string[]>> = {
   logLevel: [...LEVELS, ...LEVELS.map(level => level.toUpperCase())],
   'image.pullPolicy': ['IfNotPresent', 'Always', 'Never'],
@@ -38,7 +38,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
   'updateStrategy.type': ['RollingUpdate', 'OnDelete'],
 }
 
-/** Values with more than one type. */
+/** The chart values that allow more than one type, with those types. */
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
   'backup.priorityClassName': ['string', 'null'],
@@ -63,7 +63,7 @@ interface Value {
   readonly path: string
   readonly comment: string
   readonly value: unknown
-  /** Undefined for a leaf and for an object with arbitrary keys. */
+  /** The nested values. Undefined for a leaf and for an object with arbitrary keys. */
   readonly inner: readonly Value[] | undefined
 }
 

@@ -20,7 +20,7 @@ interface Declaration {
   readonly name: string
   readonly comment: string
   readonly code: string
-  /** It has a value, not only a type. */
+  /** Whether the declaration exists at run time, and not only as a type. */
   readonly isValue: boolean
 }
 

@@ -18,7 +18,9 @@ const NAMESPACE =
   'apiVersion: v1\nkind: Namespace\nmetadata:\n  name: zk-system\n' +
   '  labels:\n    pod-security.kubernetes.io/enforce: restricted\n'
 
-/** Any version that the chart accepts gives the same result. */
+/**
+ * The Kubernetes version that Helm renders for. Any that the chart accepts gives the same result.
+ */
 const KUBE_VERSION = '1.33.0'
 
 function template(helm: string, ...more: readonly string[]): string {

@@ -24,7 +24,7 @@ require('zkcluster/testing').startEnsemble().then(async ensemble => {
   console.log('done')
 })`
 
-/** `folder` has the package in its node_modules. */
+/** Starts and checks the servers of the package, which must be in the node_modules of `folder`. */
 export async function runInstalledServers(node: string, folder: string): Promise<void> {
   assert.equal((await run(node, ['-e', USERS_TEST], { cwd: folder })).stdout, 'done\n')
   const command = join(folder, 'node_modules', '.bin', 'zkcluster')

@@ -20,7 +20,10 @@ export function packagesIn(notices: string): readonly ShippedPackage[] {
   })
 }
 
-/** `inputs`: the files of a bundle, relative to `root`. Throws if a package has no licence. */
+/**
+ * The licence notices for a bundle. `inputs` are the files of a bundle, relative to `root`. Throws
+ * if a package has no licence.
+ */
 export function noticesOf(root: string, inputs: readonly string[]): string {
   const folders = new Set(inputs.flatMap(input => PACKAGE.exec(input)?.[1] ?? []))
   return [...folders]

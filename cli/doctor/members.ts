@@ -15,20 +15,20 @@ import { checkReportedAcls } from './lost-acls.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
 import type { Servers } from './znodes.ts'
 
-/** Milliseconds since 1970. */
+/** The validity period of a certificate, in milliseconds since 1970. */
 export interface Validity {
   readonly fromMs: number
   readonly untilMs: number
 }
 
-/** A member's answers. Undefined: it gave none. */
+/** A member's answers. A field is undefined if the member didn't give that answer. */
 export interface Examined {
   readonly status: MemberStatus
   /** `host:port` of its AdminServer. */
   readonly admin: string
   readonly monitor: Answer | undefined
   readonly properties: Answer | undefined
-  /** Only zkcluster's members have one. */
+  /** The answer to `outlook`, which only zkcluster's members support. */
   readonly outlook: Answer | undefined
   readonly isPurging: boolean | undefined
   /** The certificate that it showed on its client port. */
@@ -38,16 +38,19 @@ export interface Examined {
 const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
 /**
- * A period predicts only this many times its length. Otherwise the first minutes of an application,
- * in which it creates its znodes, would be extrapolated over weeks.
+ * A measured period is extrapolated to at most this many times its length. Otherwise the first
+ * minutes of an application, in which it creates its znodes, would be extrapolated over weeks.
  */
 const REACH = 100
-/** Growth in a shorter time may be one import, so it is only a warning. */
+/** Growth over a shorter time may be a single import, so it only causes a warning. */
 const SUSTAINED_MS: number = 5 * 60_000
 const NEAR = 0.85
 const MANY = 100_000
 const CERTIFICATE_MS: number = 30 * DAY_MS
-/** Certificates with a short life are renewed when a third of it is left. */
+/**
+ * A short-lived certificate is reported only in this last share of its life, because it is normally
+ * renewed when a third is left.
+ */
 const CERTIFICATE_PART: number = 1 / 4
 
 const TREE_REMEDY =
@@ -59,7 +62,10 @@ const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
 const MANY_CLIENTS = 'have lowered the limit'
 
-/** `ownMaxBuffer`: the `jute.maxbuffer` that the user has set for clients. */
+/**
+ * Summarises the members' settings. `ownMaxBuffer` is the `jute.maxbuffer` that the user has set
+ * for clients.
+ */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
   const reported = members.flatMap(({ properties }) =>
     properties === undefined ? [] : [properties],
@@ -69,7 +75,7 @@ export function serversOf(members: readonly Examined[], ownMaxBuffer: number | u
   return {
     maxBufferBytes:
       ownMaxBuffer ?? (reported.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
-    // Any voter may become the leader, which decides.
+    // Every voter must enforce quotas, because any of them may become the leader.
     enforcesQuota: reported.length === 0 ? undefined : reported.every(isOn),
     areOurs: members.every(({ outlook }) => outlook !== undefined),
   }
@@ -399,7 +405,7 @@ function countOf(value: unknown): { readonly session: string; readonly count: nu
   return typeof session === 'string' && typeof count === 'number' ? { session, count } : undefined
 }
 
-/** `subject` begins the sentence. */
+/** Checks when a certificate expires. `subject` is the start of the finding's sentence. */
 export function checkCertificate(
   subject: string,
   { fromMs, untilMs }: Validity,

@@ -1,4 +1,4 @@
-/** What `zk doctor` finds, and its text. */
+/** The findings of `zk doctor`, and how they are printed. */
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
 
@@ -25,10 +25,10 @@ export type Check =
   | 'certificate'
 
 export interface Finding {
-  /** `problem`: it fails now, or within a week. */
+  /** The severity. A `problem` causes failures now or within a week. */
   readonly level: 'problem' | 'warning'
   readonly check: Check
-  /** What is so, and what will go wrong. */
+  /** Describes the current state, and what will go wrong. */
   readonly text: string
   readonly remedy: string
 }
@@ -43,7 +43,7 @@ export function levelIn(leftMs: number): Finding['level'] {
   return leftMs < 7 * DAY_MS ? 'problem' : 'warning'
 }
 
-/** Problems come first. */
+/** Merges several reports, with problems first. */
 export function merged(reports: readonly Report[]): Report {
   const findings = reports.flatMap(each => each.findings)
   return {

@@ -28,13 +28,16 @@ export function leaderOf(members: readonly Member[]): Member | undefined {
   return members.find(({ role }) => role === 'leading')
 }
 
-/** Sessions begin and end with transactions that no member counts as writes. */
+/**
+ * The lag that is tolerated, because sessions begin and end with transactions that no member counts
+ * as writes.
+ */
 const UNCOUNTED = 10
 
 /**
  * Number of the leader's transactions that the member lacks. Members report at different times
- * within a second, so the writes of one second do not count. Undefined: unknown, or in another
- * epoch.
+ * within a second, so the writes of one second do not count. The result is undefined if it is
+ * unknown, or if the member is in another epoch.
  */
 export function lagOf(member: Member, members: readonly Member[]): number | undefined {
   const zxid = leaderOf(members)?.zxid
@@ -48,16 +51,18 @@ export function lagOf(member: Member, members: readonly Member[]): number | unde
 
 export interface Advice {
   readonly tone: 'good' | 'busy' | 'warn' | 'bad'
-  /** The problem, or the good state. */
+  /** A description of the problem, or of the healthy state. */
   readonly text: string
   /** What the administrator can do. */
   readonly action: string | undefined
 }
 
 const SLOW_FSYNC_MS = 100
-/** A disk is judged by the flushes of so many seconds. */
+/** The number of seconds of flushes by which a disk is judged. */
 const FSYNC_SAMPLES = 10
-/** As for the alert ZkMemoryFillsUp. */
+/**
+ * The share of memory from which the page warns, which is the same as in the alert ZkMemoryFillsUp.
+ */
 export const MEMORY_NEAR = 0.8
 const SLOW_LOOP_MS = 200
 const FAR_BEHIND = 1000
@@ -86,7 +91,7 @@ export function adviceOf(live: Live): Advice {
   )
 }
 
-/** Undefined unless a member hears a second ensemble. */
+/** Returns the advice for a split, if a member has detected a second ensemble. */
 export function twoEnsembles(members: readonly Member[]): Advice | undefined {
   const witness = members.find(({ split }) => split !== undefined)
   if (witness === undefined) return undefined
@@ -99,10 +104,13 @@ export function waitingMembers(members: readonly Member[]): readonly Member[] {
   return members.filter(({ refusal }) => refusal !== null && !refusal.startsWith(NO_ADMIN_SERVER))
 }
 
-/** An election that lasts for so many samples is no passing state. */
+/** An election is reported as a problem once it has lasted for this many samples. */
 const ELECTION_SAMPLES = 5
 
-/** Undefined if the ensemble can write, will after a short election, or its state is unknown. */
+/**
+ * Returns the advice for a lost quorum. It is undefined if the ensemble can write, will after a
+ * short election, or its state is unknown.
+ */
 export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   if (link !== 'live' || members.length === 0) return undefined
   const { voters, needed } = quorumOf(members)
@@ -168,7 +176,10 @@ export function memberProblems(
   })
 }
 
-/** A member that waits for its disk looks for no leader, so this comes before its role. */
+/**
+ * Returns the advice for disk and memory problems. They take precedence over the role, because a
+ * member that waits for its disk doesn't look for a leader.
+ */
 function problemAdvice(members: readonly Member[]): Advice | undefined {
   const [first] = memberProblems(members)
   return first && advice('warn', `${first.title}.`, 'See the message above for details.')
@@ -283,7 +294,10 @@ function slow({ members, samples }: Live): Advice | undefined {
   return advice('warn', text, 'Give it more CPU, or move clients to other members.')
 }
 
-/** The median, so that a single slow flush of a busy disk does not count. 0 without flushes. */
+/**
+ * The median flush time, so that a single slow flush of a busy disk doesn't count. It is 0 without
+ * flushes.
+ */
 function recentFlushMs(member: Member, samples: readonly Sample[]): number {
   const earlier = samples.slice(-FSYNC_SAMPLES).flatMap(({ members }) => members)
   const reports = new Set([member, ...earlier.filter(({ id }) => id === member.id)])
@@ -291,7 +305,10 @@ function recentFlushMs(member: Member, samples: readonly Sample[]): number {
   return times[(times.length - 1) >> 1] ?? 0
 }
 
-/** Well before the member refuses writes. Small volumes have a smaller limit. */
+/**
+ * Whether a disk is getting full, well before the member refuses writes. Small volumes have a
+ * smaller limit.
+ */
 function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
   if (freeBytes === null || sizeBytes === null) return false
   return freeBytes < Math.min(LITTLE_DISK_BYTES, sizeBytes / 8)
@@ -315,7 +332,10 @@ function healthy(members: readonly Member[]): Advice {
   )
 }
 
-/** The tone stays good: clients may be meant to use only some members, such as observers. */
+/**
+ * Adds a note about unevenly spread clients. It isn't a warning, because clients may be meant to
+ * use only some members, such as observers.
+ */
 function withImbalance(good: Advice, members: readonly Member[]): Advice {
   const text = imbalanceText(
     members.flatMap(({ id, connections }) => (connections === null ? [] : [{ id, connections }])),
@@ -331,12 +351,12 @@ function advice(tone: Advice['tone'], text: string, action?: string): Advice {
   return { tone, text, action }
 }
 
-/** A server without an ensemble has the id 0. */
+/** Returns a member's name. A standalone server has the id 0. */
 export function nameOf(id: number): string {
   return id === 0 ? 'this server' : `member ${id}`
 }
 
-/** `member 1`, `members 1, 2 and 3` */
+/** Names members, as in `member 1` or `members 1, 2 and 3`. */
 function named(members: readonly Member[], word: 'and' | 'or'): string {
   const ids = members.map(({ id }) => String(id))
   const last = ids.pop() ?? ''

@@ -18,7 +18,7 @@ import type { Failure, Lookup, Target, Transport } from './ports.ts'
 export interface DialerOptions {
   readonly resolve: Lookup
   readonly timers: Timers
-  /** The limit for connecting, and again for the handshakes. */
+  /** The time limit for connecting, which applies again to the handshakes. */
   readonly connectTimeoutMs: number
   readonly multiAddress: QuorumConfig['multiAddress']
 }
@@ -30,7 +30,7 @@ export interface DialRequest<Socket> {
   /** Replaces the configured limit for connecting. */
   readonly timeoutMs?: number
   readonly onConnected: (socket: Socket) => void
-  /** The code is ECONNREFUSED if any address has refused. */
+  /** Reports a failure, whose code is ECONNREFUSED if any address has refused the connection. */
   readonly onFailed: (failure: Failure) => void
 }
 
@@ -76,7 +76,7 @@ function fallbackLimitMs(
 interface Route {
   readonly address: HostPort
   readonly startAfterMs: number
-  /** The IP addresses without a failed handshake; undefined: the name isn't resolved yet. */
+  /** The IP addresses at which no handshake has failed, or undefined until the name is resolved. */
   ips: readonly string[] | undefined
   hasFailed: boolean
 }
@@ -162,7 +162,10 @@ class DialAttempt<Socket> {
     })
   }
 
-  /** Even an address that has refused is tried again, because a new leader opens its port late. */
+  /**
+   * Retries an address. Even one that has refused is tried again, because a new leader opens its
+   * port late.
+   */
   #keepTrying(route: Route, ip: string, onFailed: () => void): void {
     let retry: Alarm | undefined
     const tryNow = (): void => {
@@ -176,7 +179,7 @@ class DialAttempt<Socket> {
     tryNow()
   }
 
-  /** `onFailed` is only for a TCP connection that could not be made. */
+  /** Opens a connection. `onFailed` is called only if the TCP connection can't be made. */
   #open(route: Route, target: Target, onFailed: () => void): void {
     let isAccepted = false
     const startAgain = (failure: Failure): void => {

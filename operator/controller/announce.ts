@@ -16,10 +16,12 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
   BackupHealthy: 'False',
 }
 
-/** An election ends before an administrator could react. */
+/** This reason gets no event, because an election ends before an administrator could react. */
 const SHORT = 'Electing'
 
-/** For pools. Their other conditions repeat those of the cluster. */
+/**
+ * The conditions of pools that are reported. Their other conditions repeat those of the cluster.
+ */
 const REPORTED_FOR_POOLS: Readonly<Record<string, Condition['status']>> = { Ready: 'False' }
 
 /** Reasons why the operator cannot manage a pool. A pool that is merely not ready gets no event. */
@@ -47,7 +49,10 @@ export function announcements(
   })
 }
 
-/** A mistyped destination looks like the archive of a first start, so each empty start is told. */
+/**
+ * The events of a restore. Every empty start is reported, because a mistyped destination looks like
+ * the empty archive of a first start.
+ */
 export function restoreAnnouncements(
   now: ZkClusterStatus,
   before: ZkClusterStatus,
@@ -59,7 +64,7 @@ export function restoreAnnouncements(
   return [{ type: 'Warning', reason: 'StartedEmpty', message }]
 }
 
-/** Each running pod that has to stop for a voter. */
+/** An event for each running pod that has to stop to make room for a voter. */
 export function roomAnnouncements(
   { room: now }: ZkClusterStatus,
   { room: before }: ZkClusterStatus,
@@ -70,7 +75,10 @@ export function roomAnnouncements(
   return [{ type: 'Warning', reason: 'MakingRoom', message }]
 }
 
-/** The first round of a rebalancing, and its end. One that moves no client has no events. */
+/**
+ * The events for the first round of a rebalancing and for its end. A rebalancing that moves no
+ * client has none.
+ */
 export function rebalanceAnnouncements(
   now: ZkClusterStatus,
   before: ZkClusterStatus,
@@ -87,7 +95,9 @@ export function rebalanceAnnouncements(
   })
 }
 
-/** Each step of a pool's autoscaler, and each new reason why it does not add observers. */
+/**
+ * An event for each step of a pool's autoscaler, and each new reason why it does not add observers.
+ */
 export function scalingAnnouncements(
   { autoscaling: now }: ZkObserversStatus,
   { autoscaling: before }: ZkObserversStatus,

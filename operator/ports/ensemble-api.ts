@@ -1,5 +1,5 @@
 /**
- * The operator's port to the members: the answers of their admin commands, one conditional
+ * The operator's interface to the members: the answers of their admin commands, one conditional
  * reconfiguration, the hand-over of leadership, the shedding of clients, and the recovery.
  */
 
@@ -21,13 +21,13 @@ export interface LeaderAnswer {
 /** Free space on the volumes of a member. */
 export interface DiskSpace {
   readonly freeBytes: number
-  /** Size of its largest snapshot; 0: there is none. */
+  /** The size of the member's largest snapshot, or 0 if it has none. */
   readonly snapshotBytes: number
   /** Set if transaction logs have their own volume. */
   readonly logFreeBytes?: number
 }
 
-/** The last ten seconds of a member (node/admin/load-meter.ts). */
+/** A member's load during the last ten seconds (node/admin/load-meter.ts). */
 export interface MemberLoad {
   readonly utilizationPercent: number
   /** The part of `utilizationPercent` that writes cause. */
@@ -50,9 +50,9 @@ export interface MemberLoad {
 export interface MemberAnswer {
   readonly id: PeerId
   readonly role: MemberRole
-  /** It is in the broadcast phase and serves clients. */
+  /** True if the member is in the broadcast phase and serves clients. */
   readonly isServing: boolean
-  /** It may vote according to the configuration that it has committed. */
+  /** True if the member may vote in the configuration that it has committed. */
   readonly isVoting: boolean
   readonly zxid: Zxid
   readonly version: string
@@ -62,30 +62,33 @@ export interface MemberAnswer {
   readonly membership: string | undefined
   /**
    * Version of the newest configuration that it has seen. During a reconfiguration, that is above
-   * the committed one. Undefined: it does not report it.
+   * the committed one. It is undefined if the member doesn't report it.
    */
   readonly lastSeenConfig: bigint | undefined
   readonly leader: LeaderAnswer | undefined
   readonly connections: number
-  /** 99th percentile; undefined: there were no reads. */
+  /** The 99th percentile of read latency, or undefined if there were no reads. */
   readonly readLatencyMs: number | undefined
-  /** Members report it from 0.3.0 on. */
+  /** The member's load, which it reports from 0.3.0 on. */
   readonly load?: MemberLoad | undefined
-  /** Hash of the settings that it runs and that need no restart. */
+  /** A hash of the reloadable settings that the member has in force. */
   readonly settings: string | undefined
-  /** The revision of its JAAS file; absent: the file has none. */
+  /** The revision of the member's JAAS file, if the file has one. */
   readonly loginRevision?: number | undefined
   /** Fingerprints of its certificate for other members, then of its CAs. Reported from 0.4.0 on. */
   readonly certificates?: readonly string[] | undefined
-  /** Absent: its version ignores the subtrees of users. */
+  /** Absent if the member's version ignores the subtrees of users. */
   readonly confinesUsers?: boolean
-  /** It limits the memory of clients. That tells release 0.2.0 from its development build. */
+  /**
+   * True if the member limits the memory of clients, which distinguishes release 0.2.0 from its
+   * development build.
+   */
   readonly hasClientBudget?: boolean
-  /** Undefined: it does not report it. */
+  /** The member's disk space, if it reports that. */
   readonly space: DiskSpace | undefined
-  /** Why it stays out of the ensemble: its disk holds another history. */
+  /** Why the member stays out of the ensemble, if its disk holds another history. */
   readonly refusal: string | undefined
-  /** What it hears of a second ensemble. */
+  /** Describes a second ensemble that the member has detected. */
   readonly split?: string | undefined
   /** Folders with data that it has set aside. */
   readonly setAside: readonly string[]
@@ -95,11 +98,11 @@ export interface MemberAnswer {
   readonly slow?: readonly DelayFinding[]
   /** The error code for each member's name that it couldn't resolve. Reported from 0.5.0 on. */
   readonly failedLookups?: Readonly<Record<string, string>>
-  /** Only from a member that started during a migration. */
+  /** Reported only by a member that started during a migration. */
   readonly shadow?: ShadowAnswer | undefined
 }
 
-/** All since the start of the member's process. */
+/** What a new member has seen of the old ensemble since its process started. */
 export interface ShadowAnswer {
   /** Members that have opened a connection to it. */
   readonly calledBy: readonly PeerId[]
@@ -113,16 +116,16 @@ export interface DiskAnswer {
   readonly id: PeerId
   readonly znodes: number
   readonly zxid: Zxid
-  /** Time of the last change of a znode; undefined: there was none. */
+  /** The time of the last change to a znode, or undefined if there was none. */
   readonly lastWrite: string | undefined
   readonly ensembleId: string
-  /** Epoch of the last recovery that the disk knows; 0: none. */
+  /** The epoch of the last recovery that the disk knows of, or 0 if there was none. */
   readonly epochRecovered: number
   /** The voters of its configuration. */
   readonly voters: readonly PeerId[]
-  /** It waits for an administrator's decision between histories. */
+  /** True if the member waits for an administrator to choose between histories. */
   readonly isConflict: boolean
-  /** Stands for this state in a recovery; absent: the member is too old. */
+  /** A token for this state, which a recovery must present. Older members don't send one. */
   readonly token?: string | undefined
 }
 
@@ -132,7 +135,7 @@ export interface Credentials {
 }
 
 export interface Reconfiguration {
-  /** `server.4=...` lines. */
+  /** The server lines of the joining members, such as `server.4=...`. */
   readonly joining: readonly string[]
   readonly leaving: readonly PeerId[]
   /** The version that the change was decided on. The leader refuses it for any other version. */
@@ -145,19 +148,26 @@ export type ReconfigOutcome =
   | { readonly ok: false; readonly reason: string }
 
 export interface EnsembleApi {
-  /** Undefined: there was no answer in time. Never rejects. */
+  /**
+   * Asks the archiver for its status. It never rejects, and returns undefined if there is no answer
+   * in time.
+   */
   describeArchiver(host: string): Promise<ArchiverStatus | undefined>
   /** Asks the archiver for a full copy, once for each name. Returns the refusal, if any. */
   requestCopy(host: string, token: string, name: string): Promise<string | undefined>
   /**
-   * Undefined: there was no answer in time. Never rejects. A member whose pod is ready gets more
-   * time, because it is more likely to be busy than gone.
+   * Asks a member for its state. It never rejects, and returns undefined if there is no answer in
+   * time. A member whose pod is ready gets more time, because it is more likely to be busy than
+   * gone.
    */
   describe(host: string, isReady?: boolean): Promise<MemberAnswer | undefined>
-  /** Undefined: there was no answer, or the member is too old to recover. Never rejects. */
+  /**
+   * Asks what a member's disk holds. It never rejects, and returns undefined if there is no answer
+   * or the member is too old to recover.
+   */
   describeDisk(host: string): Promise<DiskAnswer | undefined>
   /**
-   * Declares the history at `host` right. With `voters`, all other members become observers.
+   * Makes the history at `host` the chosen one. With `voters`, all other members become observers.
    * The member refuses if `token` is no longer that of its disk. Returns the refusal, if any.
    */
   recover(
@@ -166,7 +176,10 @@ export interface EnsembleApi {
     voters: readonly PeerId[] | undefined,
     token: string | undefined,
   ): Promise<string | undefined>
-  /** Rejects if the outcome is unknown. The next reconciliation sees what happened. */
+  /**
+   * Sends a reconfiguration. Rejects if the outcome is unknown, which the next reconciliation then
+   * finds out.
+   */
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome>
   /**
    * Asks the leader at `host` to hand over to `to`, or to any follower. Returns the

@@ -25,11 +25,13 @@ interface Row {
   readonly panels: readonly Panel[]
 }
 
-/** Clusters in different namespaces may have the same name. */
+/**
+ * Selects the chosen clusters. It includes the namespace, because names may repeat across those.
+ */
 const CLUSTER = 'zk_cluster=~"$cluster",namespace=~"$namespace"'
 const CLUSTER_NAME = '{{zk_cluster}} {{namespace}}'
 const SELECTOR = `${CLUSTER},pod=~"$pod",instance=~"$instance"`
-/** See `withMember`. */
+/** The legend for one member. `withMember` adds this label. */
 const POD = '{{member}}'
 
 function gauge(title: string, metric: string, unit?: string): Panel {
@@ -61,8 +63,9 @@ function highest(title: string, expr: string, unit: string, tile: Tile): Panel {
 const QUORUM_MARGIN = `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`
 
 /**
- * -1 for each cluster without a leader, which would otherwise vanish from a tile that shows several
- * clusters. During a migration, the leader may be an Apache server that isn't scraped.
+ * An expression that gives -1 for each cluster without a leader, which would otherwise vanish from
+ * a tile that shows several clusters. During a migration, the leader may be an Apache server that
+ * isn't scraped.
  */
 const LEADERLESS =
   `-group by (namespace, zk_cluster) (up{${CLUSTER}}) unless on (namespace, zk_cluster) ` +
@@ -333,7 +336,10 @@ function renderPanel(panel: Panel, id: number, gridPos: object): object {
   }
 }
 
-/** With a range, a tile would go on showing the last value of a leader that is gone. */
+/**
+ * Makes a tile query only the current value. With a range, it would go on showing the last value of
+ * a leader that is gone.
+ */
 const INSTANT = { instant: true, range: false } as const
 
 function renderTile(tile: Tile, unit: string): object {

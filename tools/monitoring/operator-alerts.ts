@@ -5,7 +5,10 @@
 import type { Alert } from './alerts.ts'
 
 const OP = '{namespace="apps",cluster="zk"'
-/** Outside Kubernetes the archiver itself is scraped. */
+/**
+ * The name of the archived cluster in an alert. Outside Kubernetes the archiver itself is scraped,
+ * so its address is used.
+ */
 const ARCHIVED = '{{ or $labels.cluster $labels.instance }}'
 
 export const OPERATOR_ALERTS: readonly Alert[] = [

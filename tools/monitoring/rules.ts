@@ -28,7 +28,10 @@ function ruleOf({ name, expr, for: duration, severity, summary, description }: A
   }
 }
 
-/** A chart knows that its alerts apply. The other files may be loaded anywhere. */
+/**
+ * The rule for files that may be loaded anywhere: it fires only if `appliesIf` holds. A chart needs
+ * no such condition.
+ */
 function portableRuleOf(alert: Alert): object {
   const { expr, appliesIf } = alert
   return ruleOf(appliesIf ? { ...alert, expr: `${expr} and on () (${appliesIf})` } : alert)

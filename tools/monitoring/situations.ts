@@ -60,7 +60,7 @@ function healthyWithout(metrics: RegExp): Series {
   return Object.fromEntries(Object.entries(HEALTHY).filter(([name]) => !metrics.test(name)))
 }
 
-/** The members follow an old server, which has none of our labels. */
+/** The series of members that follow an Apache leader, which has none of our labels. */
 function shadow(hasLeader: string): Series {
   return {
     ...healthyWithout(/^(leader_uptime|synced_followers|pending_syncs)/),

@@ -22,10 +22,15 @@ export interface Cluster {
   readonly provideImages: () => (target: Target) => string
 }
 
-/** Not in build/, which users delete. Paths are relative to the repository. */
+/**
+ * The folder for the quickstart's state, relative to the repository. It is not in build/, which
+ * users delete.
+ */
 const STATE = '.e2e/quickstart'
 const KIND_NAME = 'zkcluster-quickstart'
-/** A file of its own, so that the user's current context stays as it is. */
+/**
+ * A separate kubeconfig for the kind cluster, so that the user's current context stays as it is.
+ */
 const KIND_CONFIG = `${STATE}/kind.kubeconfig`
 const THROW_AWAY = `${STATE}/throw-away`
 const SCRIPTS = 'test/e2e/cluster'
@@ -75,7 +80,10 @@ function loader(tool: LocalTool, name: string): Load {
   return archive => void run(loadCommand(tool, name, archive))
 }
 
-/** Without `load`, the images go to the registry. */
+/**
+ * Builds the images and makes them available to the nodes. Without `load`, the images go to the
+ * registry.
+ */
 function deliver(images: Images, kubectl: Command, load?: Load): (target: Target) => string {
   const path = '--output=jsonpath={.items[*].status.nodeInfo.architecture}'
   const arches = [...new Set(run([...kubectl, 'get', 'nodes', path]).match(/\w+/g))]
@@ -135,7 +143,7 @@ export function removeOwnClusters(): void {
   rmSync(join(ROOT, STATE), { recursive: true, force: true })
 }
 
-/** buildah leaves its store mounted. */
+/** Unmounts everything below `folder`, because buildah leaves its store mounted. */
 function unmountBelow(folder: string): void {
   const { filesystems } = JSON.parse(run(['findmnt', '--json', '--list', '--output=TARGET'])) as {
     readonly filesystems: readonly { readonly target: string }[]

@@ -7,7 +7,10 @@ export const NAMESPACE = 'zk-quickstart'
 const OPERATOR_NAMESPACE = 'zk-system'
 const RESOURCE = 'zkclusters.zkcluster.dev'
 const EXAMPLE = 'manifests/examples/member-tls.yaml'
-/** The API server records this name in every object that the quickstart has applied. */
+/**
+ * The quickstart's field manager. The API server records this name in every object that the
+ * quickstart has applied.
+ */
 const MANAGER = 'zkcluster-quickstart'
 const APPLY = ['apply', '--server-side', `--field-manager=${MANAGER}`]
 const WAIT = '--timeout=5m'
@@ -40,7 +43,10 @@ export function install(kubectl: Command, nameOf: (target: Target) => string): v
   waitIn(kubectl, NAMESPACE, ['wait', '--for=condition=Ready', `${RESOURCE}/zk`])
 }
 
-/** After a time-out, the message shows the state and the warnings of the namespace. */
+/**
+ * Runs a command that waits. After a time-out, the message shows the state and the warnings of the
+ * namespace.
+ */
 function waitIn(kubectl: Command, namespace: string, wait: Command): void {
   const inNamespace = [...kubectl, '-n', namespace]
   try {

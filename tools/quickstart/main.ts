@@ -45,7 +45,9 @@ runMain(USAGE, () => {
   sayNextSteps(kubectl, context)
 })
 
-/** Without `--`, npm keeps the options, and `--remove` would install. */
+/**
+ * Fails if npm has taken our options. That happens without `--`, and `--remove` would then install.
+ */
 function refuseOptionsOfNpm(): void {
   const kept = ['context', 'remove'].find(name => `npm_config_${name}` in process.env)
   if (kept !== undefined) throw new Failure(`expected -- first: npm run quickstart -- --${kept}`)

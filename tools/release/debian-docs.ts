@@ -3,10 +3,15 @@ import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ROOT, run } from './programs.ts'
 
-/** As with Debian's own tools, the builder's DEBEMAIL is the address. */
+/**
+ * The maintainer of the package. As with Debian's own tools, the address is the builder's DEBEMAIL.
+ */
 export const MAINTAINER: string = `The zkcluster authors <${process.env['DEBEMAIL'] || 'unknown@zkcluster.invalid'}>`
 
-/** `home` has the installed files. `version` is in Debian's format. */
+/**
+ * Writes those files into `folder`. `home` has the installed files. `version` is in Debian's
+ * format.
+ */
 export function writeDebianDocs(folder: string, home: string, version: string): void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(join(folder, 'copyright'), copyrightOf(home))

@@ -6,10 +6,16 @@ import { packageVersion } from './version.ts'
 export const TARGETS = ['node', 'operator'] as const
 export type Target = (typeof TARGETS)[number]
 export const STAND_INS = ['as-bitnami', 'as-official'] as const
-/** The builds of the further ones need the network, and an emulator for another processor. */
+/**
+ * The images of a release. Building those beyond `Target` needs the network, and an emulator for
+ * another processor.
+ */
 export type ReleaseTarget = Target | 'kerberos' | (typeof STAND_INS)[number]
 
-/** The first installed one is the default. The first two need no daemon. */
+/**
+ * The supported image builders. The first installed one is the default. The first two need no
+ * daemon.
+ */
 const BUILDERS: readonly string[] = ['buildah', 'podman', 'docker']
 
 export interface ImageOptions {
@@ -35,8 +41,8 @@ export const IMAGE_USAGE = `  --registry HOST/PATH  push there; log in with the 
 const BASE = 'docker.io/library/node:26-bookworm-slim'
 
 /**
- * Some registries deny access to a repository that doesn't exist yet. If the login is really
- * missing, the push fails afterwards.
+ * Matches the errors that mean that an image is not in the registry. Some registries deny access to
+ * a repository that doesn't exist yet. If the login is really missing, the push fails afterwards.
  */
 const NOT_THERE = /(manifest|name) unknown|no such manifest|not found|denied|unauthorized/i
 
@@ -46,7 +52,10 @@ export function builderOf({ builder }: ImageOptions): string | undefined {
   throw new Failure(`--builder ${builder}: expected an installed one of ${BUILDERS.join(', ')}`)
 }
 
-/** Without a slash at its end. Throws Failure if images cannot have this prefix. */
+/**
+ * The registry's prefix, without a slash at its end. Throws Failure if images cannot have this
+ * prefix.
+ */
 export function registryOf({ registry }: ImageOptions): string | undefined {
   const prefix = registry?.replace(/\/+$/, '')
   // Without a dot or a port, builders read the host as the name of a user of Docker Hub.
@@ -75,12 +84,15 @@ export class Images {
     this.#isPlainHttp = options['plain-http'] === true
   }
 
-  /** Without a registry, the prefix makes all builders and container runtimes use one name. */
+  /**
+   * The image's name without a tag. Without a registry it gets a prefix too, so that all builders
+   * and container runtimes use the same name.
+   */
   repositoryOf(target: ReleaseTarget): string {
     return `${this.registry ?? 'docker.io/library'}/zkcluster-${target}`
   }
 
-  /** The name for all processors. */
+  /** The image's full name, which is the same for all processors. */
   nameOf(target: ReleaseTarget, tag: string = this.#tag): string {
     return `${this.repositoryOf(target)}:${tag}`
   }

@@ -18,11 +18,11 @@ const USAGE = `node tools/release/node-runtime.ts: compares node-checksums.json 
 
 export interface Pins {
   readonly version: string
-  /** Of `bin/node`, by npm's name for the processor. */
+  /** The checksums of `bin/node`, by npm's name for the processor. */
   readonly sha256: Readonly<Record<string, string>>
 }
 
-/** The packages contain the Node.js that the tests run on. */
+/** The version of Node.js in the packages. It is the one that the tests run on. */
 export function nodeVersion(): string {
   const text = readFileSync(join(ROOT, 'package.json'), 'utf8')
   return (JSON.parse(text) as { devDependencies: { node: string } }).devDependencies.node

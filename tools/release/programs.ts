@@ -26,7 +26,7 @@ export function run(command: Command, input: string = ''): string {
   throw new Failure(`${shellLine(command)} failed:\n${reason}`)
 }
 
-/** For slow programs, whose progress the user should see. */
+/** Runs a slow program with its output on the terminal, so that the user sees its progress. */
 export function runShown(command: Command): void {
   const [program = '', ...args] = command
   const { status, error } = spawnSync(program, args, { cwd: ROOT, stdio: 'inherit' })

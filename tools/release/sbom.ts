@@ -35,7 +35,7 @@ export interface Sbom {
   readonly dependencies: readonly { readonly ref: string; readonly dependsOn: readonly string[] }[]
 }
 
-/** Comes with our copy of Node.js (libatomic.ts). */
+/** The SBOM's entry for libatomic, which comes with our copy of Node.js (libatomic.ts). */
 const LIBATOMIC: Component = {
   'bom-ref': 'libatomic',
   type: 'library',

@@ -28,7 +28,9 @@ const FILES = join(import.meta.dirname, 'server')
 const STAGED = join(ROOT, 'build', 'images')
 const WORK = join(ROOT, 'build', 'server')
 const VERSION = packageVersion()
-/** With a tilde, dpkg sorts a release candidate before its release. */
+/**
+ * The version in Debian's format. With a tilde, dpkg sorts a release candidate before its release.
+ */
 const DEBIAN_VERSION = VERSION.replace('-', '~')
 const UNITS: readonly string[] = ['zkcluster.service', 'zk-archiver.service']
 /** npm's names for Debian's architectures. */
@@ -70,7 +72,7 @@ export function archesToPackage(
   return arches
 }
 
-/** The folder with all that the packages for a processor contain, once they are built. */
+/** The folder that has the contents of one processor's packages, after they were built. */
 function packagedFolder(arch: string): string {
   return join(WORK, arch, 'deb', 'usr', 'lib', 'zkcluster')
 }
@@ -81,7 +83,7 @@ export function serverArtifact(arch: string): Artifact {
   return { type: 'application', name, folders: [packagedFolder(arch)], node: nodeVersion() }
 }
 
-/** Needs the files of `npm run stage:images`. */
+/** Builds the tarball and the .deb for one processor. Needs the files of `npm run stage:images`. */
 export function buildServerPackages(arch: string, out: string, isFast: boolean = false): void {
   say(`Building the tarball and the .deb for ${arch}`)
   const work = join(WORK, arch)
@@ -114,7 +116,10 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
   ])
 }
 
-/** All of Apache's scripts take --config, and run the files of settings in that folder. */
+/**
+ * Shell code for our versions of Apache's scripts. Like those, it accepts --config and runs the
+ * settings files in that folder.
+ */
 const APACHE_SETTINGS = `if [ "$1" = --config ]; then
   ZOOCFGDIR=$2
   shift 2
@@ -122,7 +127,10 @@ fi
 ZK_IS_CLIENT=1 find_config
 `
 
-/** The image's commands are links to JavaScript files, which would look for Node.js on the PATH. */
+/**
+ * Adds commands that use our own Node.js. The image's commands are links to JavaScript files, which
+ * would look for Node.js on the PATH.
+ */
 function addCommands(home: string): void {
   const bin = join(home, 'bin')
   for (const path of readdirSync(bin).map(name => join(bin, name))) {
@@ -204,7 +212,7 @@ Description: coordination server compatible with Apache ZooKeeper
   writeFileSync(join(root, 'DEBIAN', 'control'), control)
 }
 
-/** For `dpkg --verify`. */
+/** Writes the checksums that `dpkg --verify` uses. */
 function writeChecksums(root: string): void {
   const script = 'cd "$1" && find usr -type f -print0 | sort -z | xargs -0 md5sum > DEBIAN/md5sums'
   run(['sh', '-c', script, 'sh', root])
@@ -215,7 +223,7 @@ function copyText(from: string, to: string): void {
   writeFileSync(to, readFileSync(join(FILES, from), 'utf8').replaceAll('\r\n', '\n'))
 }
 
-/** The permissions in a package must not depend on the builder's umask. */
+/** Sets fixed permissions, because those in a package must not depend on the builder's umask. */
 function resetModes(folder: string): void {
   run(['chmod', '-R', 'u=rwX,go=rX,a-s', folder])
 }

@@ -8,10 +8,13 @@ import { ROOT } from './programs.ts'
 
 const SHIPPED = ['Dockerfile', 'compose.yaml', 'charts/*/Chart.yaml', 'manifests/**/*.yaml']
 const PAGES = ['README.md', 'docs/**/*.md']
-/** A release is refused if one of these has another version. */
+/** The files that name the version. A release is refused if one of them has another. */
 const FILES = [...SHIPPED, ...PAGES]
 
-/** Prose about an earlier release, such as "before 0.3.0", must not match any of these. */
+/**
+ * Patterns for the text in front of a version that must be the current one. Prose about an earlier
+ * release, such as "before 0.3.0", must not match any of these.
+ */
 const BEFORE_VERSION = [
   '^ARG VERSION=',
   '^(?:version|appVersion): ',

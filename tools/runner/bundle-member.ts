@@ -2,7 +2,10 @@
 import { rmSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
-/** As deep as node/io, because a member looks for package.json relative to its code. */
+/**
+ * The path of the bundle. It is as deep as node/io, because a member looks for package.json
+ * relative to its code.
+ */
 export const BUNDLED_MEMBER: string = resolve('build', 'test-member', 'main.js')
 
 export async function bundleMember(): Promise<void> {

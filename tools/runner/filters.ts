@@ -2,7 +2,7 @@
 import { relative } from 'node:path'
 import { type Plan, SUITES } from './suites.ts'
 
-/** Together these suites have every file. */
+/** The command for each suite. Together these suites cover every test file. */
 const COMMANDS = {
   quick: 'npm test',
   slow: 'npm run test:slow',
@@ -10,7 +10,10 @@ const COMMANDS = {
   apps: 'npm run test:apps',
 }
 
-/** Shells and editors write paths with `./`, or from the root of the file system. */
+/**
+ * Makes a filter relative to the repository. Shells and editors write paths with `./`, or from the
+ * root of the file system.
+ */
 export function filterOf(text: string): string {
   const isPath = text.startsWith('./') || text.startsWith(`${process.cwd()}/`)
   return isPath ? relative('.', text) : text
