@@ -11,7 +11,7 @@ export interface SilentHost {
   readonly close: () => Promise<void>
 }
 
-/** The server never accepts connections, and the kernel's accept queue is full after two. */
+/** Starts a server that never accepts connections. The kernel's accept queue is full after two. */
 export async function silentHost(): Promise<SilentHost> {
   const [port = 0] = await freePorts(1)
   const at = { host: hasSeveralAddresses ? '127.0.0.2' : '127.0.0.1', port }

@@ -6,7 +6,9 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
 
-/** Without scripts, npm does not download a second Node.js. */
+/**
+ * The npm commands that stage the files. Without scripts, npm does not download a second Node.js.
+ */
 const STEPS = ['ci --include=dev --ignore-scripts --no-audit', 'run build', 'run stage:images']
 
 const NO_NPM =

@@ -39,7 +39,10 @@ interface MemberPorts {
 }
 
 const TIMEOUT_MS = 2000
-/** For all requests to a busy member together. An observation expires after ten seconds. */
+/**
+ * The time limit for all requests to a busy member together, because an observation expires after
+ * ten seconds.
+ */
 const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
 
@@ -59,9 +62,9 @@ export class MemberClient implements EnsembleApi {
         this.#get(host, '/commands/zabstate', leftMs()),
         this.#get(host, '/commands/monitor', leftMs()),
       ])
-      // Last, because this connection would count among the client connections.
+      // Ask this last, because the connection would be counted among the client connections.
       const conf = await askPlainWord(host, this.#ports.client, 'conf', leftMs())
-      // A part of the answer would be a membership without some members.
+      // Discard an incomplete answer, which would look like a configuration without some members.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
       // The state of a member that does not answer is unknown.
@@ -121,7 +124,7 @@ export class MemberClient implements EnsembleApi {
     )
   }
 
-  /** Returns the refusal, if any. */
+  /** Sends an AdminServer command, and returns the refusal, if any. */
   async #command(host: string, as: Credentials, path: string): Promise<string | undefined> {
     try {
       const auth = `digest ${as.digest}`
@@ -142,7 +145,7 @@ function errorIn(body: string): string | undefined {
   }
 }
 
-/** Undefined if the answers do not contain the member's id. */
+/** Combines a member's answers. Returns undefined if they don't contain its id. */
 export function answerOf(
   pod: Answer,
   zabState: Answer,
@@ -174,7 +177,7 @@ export function answerOf(
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
     ...failedLookupsOf(pod),
-    // The rest is a command for members on machines.
+    // The rest of the text is a command that only applies outside Kubernetes.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,
@@ -259,7 +262,7 @@ function zxidIn(text: unknown): Zxid | undefined {
   return BigInt.asIntN(64, text.startsWith('-') ? -BigInt(text.slice(1)) : BigInt(text)) as Zxid
 }
 
-/** `3.9.6-<hash>, built on ...`: the part before the comma. */
+/** Returns the part before the comma in `3.9.6-<hash>, built on ...`. */
 function versionOf(text: string): string {
   return text.split(',')[0] ?? text
 }

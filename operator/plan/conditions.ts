@@ -57,19 +57,25 @@ const SLOW_REASONS = {
 
 type Question = (observed: Observed, plan: Plan) => Finding
 
-/** The error of the last step; undefined: it succeeded. */
+/** The error of a step that has failed. */
 export interface StepFailure {
   readonly reason: string
   readonly message: string
-  /** The step was skipped, and the plan continued with another one. */
+  /** True if the step was skipped, and the plan continued with another one. */
   readonly isSkipped?: boolean
-  /** It normally ends by itself, so it counts only after the progress deadline. */
+  /**
+   * True if the error normally goes away by itself, so that it is only reported after the progress
+   * deadline.
+   */
   readonly isTransient?: boolean
 }
 
 const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
 
-/** With `update.strategy: OnDelete`, outdated members do not prevent that the ensemble is settled. */
+/**
+ * The message for a settled ensemble. With `update.strategy: OnDelete`, it may be settled although
+ * members are outdated.
+ */
 export function settledText(observed: Observed): string {
   if (isStopped(observed)) return STOPPED_TEXT
   const stale = observed.pods.filter(pod => isStale(observed, pod))
@@ -277,7 +283,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
 
 const ALL_WELL = no('AllWell', 'all members are synchronised')
 
-/** Members that are not ready, and have not been so for long. Undefined: all are ready. */
+/** Reports members that have only recently become unready. Returns undefined if all are ready. */
 function absentMembers(observed: Observed): Finding | undefined {
   const { paused, voters, update } = observed.cluster.spec
   if (observed.migration?.hasBegun === false) return undefined
@@ -298,15 +304,21 @@ function absentMembers(observed: Observed): Finding | undefined {
   return pods < wanted ? no('MemberMissing', `${pods} of ${wanted} voters have a pod`) : undefined
 }
 
-/** Longer than kubelets wait between two starts. */
+/** How long a crash counts as recent, which is longer than kubelets wait between two starts. */
 const CRASH_MS = 600_000
 
-/** A crash loop counts at once. The deadline is for members that start slowly. */
+/**
+ * Whether a pod is in a crash loop. That is reported at once, because the deadline is only meant
+ * for members that start slowly.
+ */
 function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): boolean {
   return !isReady && crashedMs !== undefined && nowMs - crashedMs < CRASH_MS
 }
 
-/** Judges the cluster as a whole: one missed answer of a member does not count. */
+/**
+ * Whether the cluster as a whole has been unready for long. One missed answer from a member doesn't
+ * count.
+ */
 function isUnreadyForLong(observed: Observed): boolean {
   const ready = lastCondition(observed, 'Ready')
   const { progressDeadlineSeconds } = observed.cluster.spec.update
@@ -352,7 +364,7 @@ function membersText(observed: Observed): string {
   ].join('; ')
 }
 
-/** Findings as conditions. `before` supplies the time of the last change. */
+/** Converts findings to conditions. `before` supplies the time of the last change. */
 export function conditions(
   findings: ReadonlyMap<string, Finding>,
   before: readonly Condition[],
@@ -391,8 +403,8 @@ export function findings(
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
-    // A skipped step may stay refused for long, and must not hide other problems. No failure hides
-    // a split.
+    // A skipped step may stay refused for long, and must not hide other problems. A split is always
+    // reported first.
     const isSecondary = failure.isSkipped === true || observed.split !== undefined
     const other = isSecondary ? found.get('Degraded') : undefined
     found.set(

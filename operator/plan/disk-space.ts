@@ -6,12 +6,20 @@ import { inBinaryUnits } from '../api/quantity.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { joinerOf, type Rule, refused, voterPods } from './world.ts'
 
-/** A new snapshot is written before an old one is deleted, while the logs grow. */
+/**
+ * The number of snapshots that must fit, because a new one is written before an old one is deleted.
+ */
 const SNAPSHOTS = 2
-/** Logs grow in steps of 64 MiB, and a new file begins before an old one is purged. */
+/**
+ * The minimum space for logs. They grow in steps of 64 MiB, and a new file begins before an old one
+ * is purged.
+ */
 const LOG_LEAST_BYTES = 2 * 64 * 2 ** 20
 
-/** Describes the missing disk space; undefined: the member has enough, or does not report it. */
+/**
+ * Describes the missing disk space. Returns undefined if the member has enough, or doesn't report
+ * it.
+ */
 export function spaceShortage(
   observed: Observed,
   { name, answer }: ObservedPod,

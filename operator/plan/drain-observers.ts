@@ -13,7 +13,7 @@ import type { PodShed } from './steps.ts'
 
 export interface Drain {
   readonly status: DrainStatus
-  /** The round that `status` already counts. */
+  /** The calls to make in this round, which `status` has already recorded. */
   readonly sheds?: readonly PodShed[]
   readonly isActive?: boolean
 }
@@ -23,8 +23,9 @@ const PAUSE_MS = 4000
 const ROUNDS = 8
 const ROUND_CONNECTIONS_MIN = 10
 /**
- * A failing readiness probe takes the observer out of all Services. Each round renews the request,
- * so the observer returns by itself if the scale-down is cancelled or the operator is gone.
+ * How long a draining observer reports itself as unready. A failing readiness probe takes the
+ * observer out of all Services. Each round renews the request, so the observer returns by itself if
+ * the scale-down is cancelled or the operator is gone.
  */
 const UNREADY_SECONDS = 30
 /** Clients move after this time even if Kubernetes still reports the pod as ready. */
@@ -35,7 +36,10 @@ export function leavingPods(observed: Observed, pool: ZkObservers): readonly Obs
   return podsOf(observed, pool).filter(pod => pod.ordinal >= pool.spec.replicas)
 }
 
-/** Members that report no load are too old to leave their Services, so they stop at once. */
+/**
+ * The leaving pods that can be drained. Members that report no load are too old to leave their
+ * Services, so they stop at once.
+ */
 function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(
     ({ isTerminating, answer }) =>
@@ -47,7 +51,10 @@ function currentDrain({ spec, status }: ZkObservers): DrainStatus | undefined {
   return status.drain?.replicas === spec.replicas ? status.drain : undefined
 }
 
-/** The number of pods that must go on running: those of the spec, and those that are drained. */
+/**
+ * The number of pods that must keep running, which are those of the spec and those that are being
+ * drained.
+ */
 export function keptReplicas(observed: Observed, pool: ZkObservers): number {
   const drain = currentDrain(pool)
   const isOver = drain?.roundsLeft === 0 && elapsedMs(observed, drain.time) >= PAUSE_MS
@@ -55,7 +62,7 @@ export function keptReplicas(observed: Observed, pool: ZkObservers): number {
   return Math.max(pool.spec.replicas, ...kept.map(pod => pod.ordinal + 1))
 }
 
-/** Undefined if no observer of the pool has to be drained. */
+/** The next state of a pool's drain, or undefined if no observer has to be drained. */
 export function drainOf(observed: Observed, pool: ZkObservers): Drain | undefined {
   const { replicas } = pool.spec
   if (observed.cluster.spec.paused || leavingPods(observed, pool).length === 0) return undefined

@@ -21,7 +21,10 @@ export const extraServices: Rule = ({ observed, desired }) => {
   return applyOutdated(observed, wanted)
 }
 
-/** A user has labelled the Service for this cluster, or an upgrade of its chart has changed it. */
+/**
+ * Whether the operator must take a Service over, because a user has labelled it for this cluster or
+ * an upgrade of its chart has changed it.
+ */
 function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: Manifest): boolean {
   const found = services.get(wanted.metadata.name)
   // Old members find each other through their headless Service.
@@ -32,7 +35,10 @@ function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: M
   return owner === cluster.meta.uid && !isSame
 }
 
-/** During a migration, the status names the takeover as one of the next steps instead. */
+/**
+ * Reports Services that the operator may not take over. During a migration, the status lists the
+ * takeover as a next step instead.
+ */
 export const reportForeignServices: Rule = ({ observed, desired }) => {
   const foreign = desired.extraServices.map(keyOf).find(key => holderOf(observed, key) === 'other')
   if (foreign === undefined) return undefined

@@ -52,7 +52,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     heldImage: held,
     postponedSeparations: postponedSeparations(observed, image),
     memberTls: memberTlsOf(observed),
-    // Members first stop using passwords with each other: they can have only one JAAS file.
+    // Members must first stop using passwords with each other, because they can have only one JAAS
+    // file.
     kerberos: memberStage(auth) === undefined ? kerberosOf(observed) : undefined,
     auth,
     restartAsked: restartAsked(observed),
@@ -67,7 +68,10 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   }
 }
 
-/** False until this ZkCluster has written the ConfigMap: a backup tool may have copied it. */
+/**
+ * Whether this ZkCluster has written the start list itself. A backup tool may have copied the
+ * ConfigMap from another one.
+ */
 function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
   return objects.get(`ConfigMap/${names.ensemble(meta.name)}`)?.controllerUid === meta.uid
 }
@@ -84,7 +88,7 @@ function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   return new Map(found.map(({ id, uid }) => [id, uid]))
 }
 
-/** The data claims that have this mark: its value by the id of their member. */
+/** Returns the value of this mark on each data claim that has it, by member id. */
 function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap<number, string> {
   const marks = new Map<number, string>()
   for (const { volume, id, [mark]: value } of claims) {
@@ -94,8 +98,8 @@ function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap
 }
 
 /**
- * Members compare this with their own clocks. It is renewed after half of its time, so that the
- * ConfigMap rarely changes.
+ * The end of the permission for a first start, which members compare with their own clocks. It is
+ * renewed after half of its time, so that the ConfigMap rarely changes.
  */
 function firstStartUntil(observed: Observed): number {
   const { firstStartUntil: before } = observed
@@ -131,8 +135,9 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
 }
 
 /**
- * The committed configuration. Without one, the earlier list, since a member may have started with
- * it. Otherwise the first list of a new ensemble.
+ * The server lines that a new member starts with. They are the committed configuration if it is
+ * known. Otherwise the earlier list is kept, because a member may have started with it, and a new
+ * ensemble gets its first list.
  */
 function startList(observed: Observed, settings: OperatorSettings): string {
   const { committed, cluster } = observed
@@ -163,8 +168,8 @@ function isOwnLine(line: string, cluster: Observed['cluster']): boolean {
 }
 
 /**
- * Pools keep their block of ids, even if their StatefulSet was deleted. New pools get the lowest
- * free block.
+ * Assigns the pools their blocks of ids. A pool keeps its block even if its StatefulSet was
+ * deleted, and a new pool gets the lowest free one.
  */
 function poolsWithIds(observed: Observed): readonly Pool[] {
   const taken = new Set([...observed.sets.values()].flatMap(set => set.firstId ?? []))
@@ -189,7 +194,7 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
   return pools
 }
 
-/** A block that overlaps the ids of the voters is not used. */
+/** Returns the lowest free block of ids that doesn't overlap those of the voters. */
 function freeBlock({ cluster }: Observed, taken: ReadonlySet<number>): number | undefined {
   for (let i = 0; i < POOLS_MAX; i++) {
     const firstId = POOL_FIRST_ID + i * POOL_IDS

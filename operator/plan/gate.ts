@@ -35,12 +35,15 @@ export type Leader = ObservedMember & {
 
 export type LeadingPod = Leader & ObservedPod
 
-/** A new leader gets this many ticks before any change. */
+/** No change is made until a new leader has led for this many ticks. */
 const LEADER_TICKS = 3
 
 const NONE: ReadonlySet<PeerId> = new Set()
 
-/** `without`: members that are known to be lost. The others must be settled without them. */
+/**
+ * Checks whether the ensemble is settled. `without` has the members that are known to be lost, and
+ * the others must be settled without them.
+ */
 export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): Gate {
   const { committed } = observed
   const split = splitText(observed)
@@ -74,7 +77,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   return { isSettled: true, leader, committed, voters }
 }
 
-/** The only serving leader that is not stray; undefined if there is none, or more than one. */
+/** The only serving leader that is not stray, or undefined if there is none or more than one. */
 export function servingLeader(observed: Observed): Leader | undefined {
   const found = allMembers(observed).flatMap(pod => {
     const { answer, address } = pod
@@ -102,8 +105,8 @@ export function quorumOf(voters: number): number {
 }
 
 /**
- * Pods are ready, so their members serve, but the operator cannot reach them. Undefined if that
- * is not the case.
+ * Returns a reason if pods are ready, so that their members serve, but the operator can't reach
+ * them.
  */
 export function unreachableReason({ pods }: Observed): string | undefined {
   const voters = pods.filter(pod => pod.isVoter)
@@ -114,7 +117,7 @@ export function unreachableReason({ pods }: Observed): string | undefined {
   return `${who}: a NetworkPolicy or a service mesh may block the ports ${ports}, or nodes lack CPU`
 }
 
-/** No member says that it leads, but one that did not answer may. Undefined if none can. */
+/** Returns a reason if no member says that it leads, but one that didn't answer might. */
 export function unknownLeaderReason(observed: Observed): string | undefined {
   const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)
   if (voters.some(({ answer }) => answer?.role === 'leader')) return undefined
@@ -167,7 +170,7 @@ function hasSame(text: string | undefined, committed: Membership): boolean {
   return text !== undefined && isSameMembership(parseMembership(text, true), committed)
 }
 
-/** The reason why a pod does not run, after a colon. */
+/** Why a pod isn't running, as a suffix that starts with a colon. */
 export function problemSuffix(pod: ObservedMember): string {
   return pod.problem === undefined ? '' : `: ${pod.problem}`
 }

@@ -43,7 +43,10 @@ export const join: Rule = ({ observed, desired, gate }) => {
   return reconfig(gate, { joining }, `${joiner.name} has synced: ${change}`)
 }
 
-/** Both must confirm it: the member itself, and the leader, unless that is an old one. */
+/**
+ * Returns why a pod doesn't count as synchronised. The member itself must confirm it, and so must
+ * the leader unless it is an old one.
+ */
 function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
   if (answer?.isServing !== true) return `${name} is not synced yet`

@@ -7,7 +7,9 @@ import { wantedImage } from '../desired/pod.ts'
 import { zooCfg } from '../desired/zoo-cfg.ts'
 import { type Rule, refused } from './world.ts'
 
-/** The present configuration stays in desired/config-map.ts. */
+/**
+ * Reports a configuration that members would refuse. desired/config-map.ts keeps the current one.
+ */
 export const configRefused: Rule = ({ desired: { input } }) => {
   const { memberTls, kerberos, auth } = input.facts
   const message = startupProblem(zooCfg(input.cluster.spec, memberTls, kerberos, auth), input)
@@ -15,7 +17,7 @@ export const configRefused: Rule = ({ desired: { input } }) => {
   return refused('ConfigInvalid', `members refuse spec.config: ${message}`)
 }
 
-/** The present image comes from plan/facts.ts. */
+/** Reports an image that would be a downgrade. plan/facts.ts keeps the current one. */
 export const downgrade: Rule = ({ desired }) => {
   const held = desired.input.facts.heldImage
   if (held === undefined) return undefined

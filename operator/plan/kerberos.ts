@@ -44,7 +44,10 @@ const STAGE_TEXTS = {
   required: 'members require Kerberos from each other',
 } as const
 
-/** Describes the stage of this round, after a comma; empty if the stage does not change. */
+/**
+ * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
+ * doesn't change.
+ */
 export function kerberosRoundText(
   before: KerberosSetup | undefined,
   next: KerberosSetup | undefined,
@@ -53,7 +56,7 @@ export function kerberosRoundText(
   return stage === (before?.members?.stage ?? 'off') ? '' : `, with which ${STAGE_TEXTS[stage]}`
 }
 
-/** As `reportOldObservers` does for TLS. */
+/** Reports orphaned observers that hold up the switch, as `reportOldObservers` does for TLS. */
 export const reportObserversWithoutKerberos: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
   const text = STAGE_TEXTS[facts.kerberos?.members?.stage ?? 'off']

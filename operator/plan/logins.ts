@@ -9,7 +9,10 @@ import { listed, type Rule, refused } from './world.ts'
 
 export const LOGINS_APPLIED = 'LoginsApplied'
 
-/** Kubelets update a mounted Secret within two minutes, even if nothing prompts them. */
+/**
+ * How long members get to load new logins. Kubelets update a mounted Secret within two minutes,
+ * even if nothing prompts them.
+ */
 const DELIVERY_MS = 180_000
 
 /** The condition LoginsApplied. Undefined for a cluster without passwords. */

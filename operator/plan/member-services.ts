@@ -25,8 +25,8 @@ export const memberServices: Rule = ({ observed, desired }) => {
 }
 
 /**
- * For all members that exist or are about to start. A pool that was stopped, or whose StatefulSet
- * was deleted, keeps its Services: new ones would get other addresses.
+ * The Services for all members that exist or are about to start. A pool that was stopped, or whose
+ * StatefulSet was deleted, keeps its Services: new ones would get other addresses.
  */
 export function wantedServices(observed: Observed, desired: Desired): readonly Manifest[] {
   const voters = names.voters(observed.cluster.meta.name)
@@ -45,7 +45,7 @@ export function wantedServices(observed: Observed, desired: Desired): readonly M
   })
 }
 
-/** Recognised by the name: a pod's name with the suffix `-external`. */
+/** Whether this is a member's Service, which is named after its pod with the suffix `-external`. */
 function isMemberService(observed: Observed, service: string): boolean {
   const suffix = names.member('')
   if (!service.endsWith(suffix)) return false
@@ -57,7 +57,7 @@ function isMemberService(observed: Observed, service: string): boolean {
   return sets.some(set => ordinalOf(set, pod) !== undefined)
 }
 
-/** `host:port` for clients outside Kubernetes; undefined: there is none, or not yet. */
+/** The member's `host:port` for clients outside Kubernetes, or undefined while it has none. */
 export function externalAddress(observed: Observed, pod: ObservedPod): string | undefined {
   const services = servicesOf(observed, pod)
   const found = observed.services.get(names.member(podName(pod.set, pod.ordinal)))
@@ -75,7 +75,7 @@ function servicesOf(observed: Observed, pod: ObservedPod): MemberServices | unde
   return observed.pools.find(each => names.pool(each.meta.name) === pod.set)?.spec.memberServices
 }
 
-/** Connect string of these members; undefined: none has an address. */
+/** The connect string of these members, or undefined if none of them has an address. */
 export function externalEndpoint(
   observed: Observed,
   pods: readonly ObservedPod[],

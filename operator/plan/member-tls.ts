@@ -23,7 +23,10 @@ function rankOf(tls: MemberTls | undefined): Rank {
   return tls === undefined ? PLAINTEXT : MEMBER_TLS_STAGES.indexOf(tls.stage) + 1
 }
 
-/** The old members of a migration can't trust the operator's CA, so managed TLS begins afterwards. */
+/**
+ * The TLS that members should use. The old members of a migration can't trust the operator's CA, so
+ * managed TLS begins only afterwards.
+ */
 function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
   const members = cluster.spec.tls?.members
   if (members?.secretName !== undefined) return { secretName: members.secretName }
@@ -45,12 +48,18 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
   return stage === undefined ? undefined : { stage, secretName }
 }
 
-/** Stopping members need not be understood: a recreated cluster may find many of them. */
+/**
+ * The setups that new pods must be compatible with. Stopping members don't count, and a recreated
+ * cluster may find many of them.
+ */
 export function setupsInUse(observed: Observed): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
 }
 
-/** With no ensemble and no ready member, pods are simply replaced, without stages. */
+/**
+ * Whether there is neither an ensemble nor a ready member. Pods are then simply replaced, without
+ * stages.
+ */
 export function isNewEnsemble(observed: Observed): boolean {
   return !isInitialized(observed) && !observed.pods.some(pod => pod.isReady)
 }
@@ -63,14 +72,18 @@ export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, g
   return nextRank(setupsInUse(observed).map(rank), voters.map(rank), goal, isSettled)
 }
 
-/** A pool without pods does not count: its template is replaced before it gets any. */
+/**
+ * The sets that have pods. An empty pool doesn't count, because its template is replaced before it
+ * gets any.
+ */
 function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
   const voters = voterSetOf(observed)
   return [...observed.sets.values()].filter(set => set === voters || set.replicas > 0)
 }
 
 /**
- * A single voter, now and in the spec. It talks to no other member, and each restart is an outage.
+ * Whether there is a single voter, both now and in the spec. It talks to no other member, and each
+ * restart is an outage.
  */
 function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
   const present = [...sets.values()].reduce((sum, set) => sum + set.replicas, 0)
@@ -97,7 +110,10 @@ const STAGE_TEXTS: Readonly<Record<MemberTls['stage'] | 'plaintext', string>> = 
   required: 'members use TLS only',
 }
 
-/** Describes the stage of this round, after a comma; empty if the stage does not change. */
+/**
+ * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
+ * doesn't change.
+ */
 export function roundText(before: MemberTls | undefined, next: MemberTls | undefined): string {
   const stage = next?.stage ?? 'plaintext'
   return stage === (before?.stage ?? 'plaintext') ? '' : `, with which ${STAGE_TEXTS[stage]}`
@@ -115,7 +131,10 @@ export const reportOldObservers: Rule = ({ observed, desired }) => {
   return waitForOldObservers(observed, text, isWanted, facts, each => each.memberTls?.stage)
 }
 
-/** Undefined if new pods have the last stage, or all observers have theirs. */
+/**
+ * Returns a wait for orphaned observers. It is undefined if new pods have the last stage, or if all
+ * observers have caught up.
+ */
 export function waitForOldObservers(
   observed: Observed,
   stageText: string,

@@ -20,10 +20,10 @@ import {
   wait,
 } from './world.ts'
 
-/** While one voter moves, two disks still hold the data. */
+/** The fewest voters for a move, so that two disks still hold the data while one voter moves. */
 const VOTERS_LEAST = 3
 
-/** Followers move first. The leader hands over before its turn. */
+/** Begins to move a voter. Followers move first, and the leader hands over before its turn. */
 export const beginMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled || gate.voters.length < VOTERS_LEAST) return undefined
   if (!canMove(observed) || joinerOf(observed) !== undefined) return undefined

@@ -27,8 +27,8 @@ export const nameTaken: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Runs last. A Service or a pool that a user adds to a running ensemble must not delay the repair
- * of a voter.
+ * Reports the remaining name conflicts. It runs last, so that a Service or pool that a user adds to
+ * a running ensemble doesn't delay the repair of a voter.
  */
 export const otherNameTaken: Rule = ({ observed, desired }) =>
   reportTaken(observed, neededKeys(observed, desired), 'it is not changed')

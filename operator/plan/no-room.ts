@@ -6,8 +6,8 @@ import type { Footprint, Observed } from '../ports/observed.ts'
 export type Shortage = 'nodes' | 'quota'
 
 /**
- * Kubernetes gives the cause only as text. Other causes, such as a taint or a quota for storage,
- * don't go away when another pod stops.
+ * Recognises a shortage in a pod's problem, which Kubernetes reports only as text. Other causes,
+ * such as a taint or a quota for storage, don't go away when another pod stops.
  */
 export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
   if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'

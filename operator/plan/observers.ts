@@ -25,7 +25,7 @@ import {
   wait,
 } from './world.ts'
 
-/** The operator's own autoscaler writes the same field that kubectl scale does. */
+/** Applies the autoscaler's step, by writing the same field as `kubectl scale`. */
 export const autoscale: Rule = ({ observed }) => {
   for (const resource of observed.pools) {
     const due = dueStep(observed, resource)
@@ -43,8 +43,9 @@ export const autoscale: Rule = ({ observed }) => {
 }
 
 /**
- * Observers belong to no quorum, so they start and stop without waiting for other members. All
- * pools change in one step, so that a refused one does not block the others.
+ * Applies the pools' StatefulSets. Observers belong to no quorum, so they start and stop without
+ * waiting for other members. All pools change in one step, so that a refused one does not block the
+ * others.
  */
 export const pools: Rule = ({ observed, desired }) => {
   const all: Manifest[] = []
@@ -74,11 +75,14 @@ export const pools: Rule = ({ observed, desired }) => {
   return all.length === 0 ? undefined : { step: 'apply', objects: all, message: listed(whys) }
 }
 
-/** From this utilization on, the leader sends new observers only about so much data at a time. */
+/**
+ * From this utilization of the leader on, the amount of data that new observers may fetch at a time
+ * is limited.
+ */
 const BUSY_LEADER_PERCENT = 50
 const TRANSFER_BYTES: number = 64 * 2 ** 20
 
-/** Each new observer fetches the whole tree from the leader. */
+/** How many observers may start at once, given that each fetches the whole tree from the leader. */
 function allowedStarts(observed: Observed, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
   // A leader that does not answer may be the busiest of all, and a follower knows the size too.
@@ -93,7 +97,10 @@ function allowedStarts(observed: Observed, set: string, now: number): number {
   return Math.max(0, atOnce - starting.length - missing)
 }
 
-/** Observers lose their clients and leave the configuration before their pods are removed. */
+/**
+ * The replicas of a pool's StatefulSet. Observers lose their clients and leave the configuration
+ * before their pods are removed.
+ */
 function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): number {
   const { meta, spec } = pool.resource
   if (spec.replicas >= now) {
@@ -109,8 +116,8 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
 }
 
 /**
- * Observers in the configuration: one reconfiguration for all that leave, then one
- * for all that join.
+ * Updates the observers in the configuration, with one reconfiguration for all that leave and then
+ * one for all that join.
  */
 export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   if (!gate.isSettled) return undefined
@@ -157,7 +164,9 @@ function isOfVoterSet({ cluster }: Observed, id: number): boolean {
   return id >= voterId(cluster, 0) && id < voterId(cluster, VOTERS_MAX)
 }
 
-/** Other rules do not wait for observers, but without them the cluster does not match its spec. */
+/**
+ * Waits for the observers. Other rules don't, but the cluster doesn't match its spec without them.
+ */
 export const observersReady: Rule = ({ observed, desired }) => {
   for (const { pool } of desired.pools) {
     const { meta, spec } = pool.resource

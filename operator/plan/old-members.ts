@@ -13,9 +13,9 @@ const EARLY_0_2 = '0.1.99'
 type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
 
 /**
- * By the first version that supports them: the fields that need the members' image, with their
- * values. The archiver runs that image too. Fields that only shape Kubernetes objects don't belong
- * here.
+ * The fields that depend on the members' image, with their values, by the first version that
+ * supports them. The archiver runs that image too. Fields that only shape Kubernetes objects don't
+ * belong here.
  */
 const NEEDS: Readonly<Record<string, Fields>> = {
   [EARLY_0_2]: ({ cluster: { spec }, migration }) => ({
@@ -35,7 +35,10 @@ const NEEDS: Readonly<Record<string, Fields>> = {
   }),
 }
 
-/** False if the version is unknown, as it is while the member doesn't serve. */
+/**
+ * Whether a member is older than a version. It is false if the version is unknown, as it is while
+ * the member doesn't serve.
+ */
 function isBefore(answer: MemberAnswer | undefined, since: string): boolean {
   const version = /-zkcluster-(\d+\.\d+\.\d+)/.exec(answer?.version ?? '')?.[1]
   if (version === undefined) return false
@@ -43,7 +46,7 @@ function isBefore(answer: MemberAnswer | undefined, since: string): boolean {
   return isOlder(`zkcluster:${isEarly ? EARLY_0_2 : version}`, `zkcluster:${since}`)
 }
 
-/** Undefined if all members support all fields that are set. */
+/** Describes the fields that are set but that some members don't support, if there are any. */
 export function unsupportedFields(observed: Observed): string | undefined {
   const problems = Object.entries(NEEDS).flatMap(([since, fields]) => {
     const used = Object.entries(fields(observed)).flatMap(([name, value]) => (value ? [name] : []))

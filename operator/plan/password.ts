@@ -8,15 +8,18 @@ import { isLate, lostDisks } from './repair.ts'
 import { victim } from './shrink.ts'
 import { type Rule, refused } from './world.ts'
 
-/** For rules that send requests to the leader. Until it knows the password, `roll` restarts it. */
+/**
+ * Wraps a rule that sends requests to the leader, so that it runs only if the leader knows the
+ * password. Otherwise `roll` restarts the leader.
+ */
 export function whenPasswordKnown(rule: Rule): Rule {
   return world => (unknownPasswordReason(world.observed) === undefined ? rule(world) : undefined)
 }
 
 /**
- * Restarts wait until every voter is settled, but the broken voter can only leave the
- * configuration with the password. Without that voter, the leader may be needed for the quorum, so
- * an administrator decides when to restart it.
+ * Reports a deadlock over the password. Restarts wait until every voter is settled, but the broken
+ * voter can only leave the configuration with the password. Without that voter, the leader may be
+ * needed for the quorum, so an administrator decides when to restart it.
  */
 export const passwordNeeded: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
@@ -33,7 +36,10 @@ function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean
   return !pod.isReady && isLate(observed, pod)
 }
 
-/** Runs after `roll`, for clusters where only administrators restart members. */
+/**
+ * Reports a leader that doesn't know the password, in clusters where only administrators restart
+ * members. It runs after `roll`.
+ */
 export const passwordUnknown: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
   return message === undefined ? undefined : refused('PasswordUnknown', message)

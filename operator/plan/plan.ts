@@ -66,8 +66,9 @@ import {
 
 interface Options {
   /**
-   * The API server may refuse the rule's calls until the spec changes, for example because a
-   * storage class cannot expand or a port is taken. While this holds, later rules do not need them.
+   * Whether later rules may run if the API server refuses this rule's calls. Such a refusal can
+   * last until the spec changes, for example because a storage class can't expand or a port is
+   * taken.
    */
   readonly skippable?: (observed: Observed) => boolean
 }
@@ -83,7 +84,10 @@ function always(rule: Rule, options: Options = {}): Entry {
   return { rule, runsInMigration: true, ...options }
 }
 
-/** For a rule that takes every member for one of this cluster. */
+/**
+ * Turns a rule off during a migration, because it assumes that every member belongs to this
+ * cluster.
+ */
 function outsideMigration(rule: Rule, options: Options = {}): Entry {
   return { rule, runsInMigration: false, ...options }
 }
@@ -220,7 +224,7 @@ export interface Plan {
   readonly gate: Gate
 }
 
-/** `without`: names of rules to skip. */
+/** Chooses the next step. `without` has the names of rules to skip. */
 export function plan(observed: Observed, desired: Desired, without: ReadonlySet<string>): Plan {
   const world = { observed, desired, gate: gate(observed) }
   for (const [name, { rule, runsInMigration, skippable }] of RULES) {
@@ -234,7 +238,10 @@ export function plan(observed: Observed, desired: Desired, without: ReadonlySet<
   return { step: SETTLED, rule: 'settled', isSkippable: false, desired, gate: world.gate }
 }
 
-/** Edits of objects that the operator owns are undone, and an event reports it. */
+/**
+ * Notes in the step which of the operator's objects were edited, so that an event reports that the
+ * edits are undone.
+ */
 function withEdits(observed: Observed, step: Step): Step {
   if (step.step !== 'apply') return step
   const checked = { ...step, generations: setGenerations(observed) }

@@ -1,5 +1,5 @@
 /**
- * `spec.rebalanceClients`: one rebalancing after each change of the pods. It is no step of the
+ * `spec.rebalanceClients`: one rebalancing after each change of the pods. It isn't a step of the
  * plan, so it delays neither a repair nor Ready. `status.rebalance` is its only state.
  */
 
@@ -18,13 +18,16 @@ import { isStale, voterPods } from './world.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
-  /** The round that `status` already counts. */
+  /** The calls to make in this round, which `status` has already recorded. */
   readonly sheds?: readonly PodShed[]
-  /** The operator should count again soon. */
+  /** True if the operator should count again soon. */
   readonly isActive?: boolean
 }
 
-/** Times in a status are cut to whole seconds. */
+/**
+ * The pause between rounds, with an extra second because times in a status are cut to whole
+ * seconds.
+ */
 const PAUSE_MS = ROUND_PAUSE_MS + 1000
 /** While members are overloaded, a rebalancing that has ended begins again after this time. */
 const RETRY_MS = 600_000
@@ -32,7 +35,10 @@ const WAITING = 'Clients move when all members serve and the ensemble matches it
 const TOO_OLD = 'No client moves, because rebalanceExempt needs members of version 0.3.0 or later.'
 const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on that pool."
 
-/** One for each group of members that share their clients. Undefined: the spec asks for none. */
+/**
+ * Returns a rebalancing for each group of members that share their clients, or undefined if the
+ * spec asks for none.
+ */
 export function rebalancings(observed: Observed, plan: Plan): readonly Rebalancing[] | undefined {
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
@@ -48,7 +54,10 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
   })
 }
 
-/** An overloaded voter lags behind its leader, which closes the gate when clients must move. */
+/**
+ * Whether the gate is closed only because an overloaded voter lags behind its leader. That is
+ * exactly when clients must move.
+ */
 function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
   return (
     rule === 'waitUntilSettled' &&

@@ -52,8 +52,8 @@ export const recover: Rule = ({ observed }) => {
 }
 
 /**
- * Only voters that run with data keep their vote, so that a quorum exists at once. The others join
- * again one by one. Undefined: all remain.
+ * The voters after a recovery. Only those that run with data keep their vote, so that a quorum
+ * exists at once. The others join again one by one. The result is undefined if all of them remain.
  */
 function votersAfter(member: Candidate, all: readonly Candidate[]): readonly PeerId[] | undefined {
   const { voters } = member.disk
@@ -63,13 +63,16 @@ function votersAfter(member: Candidate, all: readonly Candidate[]): readonly Pee
   return voters.includes(member.id) && present.length === voters.length ? undefined : present
 }
 
-/** In a split no member is restarted or removed: it may hold the data that will be chosen. */
+/**
+ * Stops all changes during a split. No member is restarted or removed, because it may hold the data
+ * that will be chosen.
+ */
 export const holdSplit: Rule = ({ observed }) => {
   const message = splitDecision(observed)
   return message === undefined ? undefined : refused(TWO_ENSEMBLES, message)
 }
 
-/** The split and its remedy; undefined: the ensemble is not split. */
+/** Describes the split and its remedy, or returns undefined if the ensemble isn't split. */
 export function splitDecision(observed: Observed): string | undefined {
   const what = splitText(observed)
   if (what === undefined) return undefined
@@ -77,7 +80,7 @@ export function splitDecision(observed: Observed): string | undefined {
   return remedy === undefined ? `${what}; ${choiceText(observed)}` : `${what}. ${remedy}`
 }
 
-/** Runs after the repairs that need no decision. */
+/** Waits for an administrator's decision. It runs after the repairs that need none. */
 export const awaitDecision: Rule = ({ observed }) => {
   const decision = neededDecision(observed)
   return decision && refused(decision.reason, decision.message)
@@ -88,7 +91,10 @@ interface Decision {
   readonly message: string
 }
 
-/** Undefined: the ensemble serves, or will as soon as its members run. */
+/**
+ * Returns the decision that is needed. It is undefined if the ensemble serves, or will as soon as
+ * its members run.
+ */
 export function neededDecision(observed: Observed): Decision | undefined {
   if (!canRecover(observed)) return undefined
   if (servingLeader(observed) !== undefined) {
@@ -128,7 +134,7 @@ function lostQuorum(observed: Observed): string | undefined {
   return lostText(lost.map(id => ({ name: voterName(observed.cluster, id) })))
 }
 
-/** Each history with the command that decides for it. */
+/** Lists each history, with the command that chooses it. */
 function choiceText(observed: Observed): string {
   const all = candidates(observed)
   const choices = all
@@ -139,7 +145,10 @@ function choiceText(observed: Observed): string {
     .join('; ')
 }
 
-/** Members that serve differ only by the writes in flight, unless the ensemble is split. */
+/**
+ * Whether two members have the same history. Members that serve differ only by the writes in
+ * flight, unless the ensemble is split.
+ */
 function hasSameHistory(a: Candidate, b: Candidate): boolean {
   return historyOf(a) === historyOf(b)
 }
@@ -161,7 +170,7 @@ function ignoreReason(observed: Observed): string | undefined {
   return `spec.recover names ${asked.member}, expected a voter that answers: ${all.join(', ')}`
 }
 
-/** Undefined while the ensemble serves with all its members. */
+/** The status of a recovery, or undefined while the ensemble serves with all its members. */
 export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
   const disks = candidates(observed).map(pod => ({
     member: pod.name,
@@ -174,7 +183,10 @@ export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
   return disks.length === 0 ? undefined : { token: tokenOf(observed), disks }
 }
 
-/** While old members vote or lead, the disks of this cluster are not all that count. */
+/**
+ * Whether a recovery is possible. It isn't while old members vote or lead, because their disks
+ * would count too.
+ */
 function canRecover(observed: Observed): boolean {
   const { migration } = observed
   if (!isInitialized(observed) || oldMembersRemedy(observed) !== undefined) return false
@@ -196,7 +208,8 @@ function candidates(observed: Observed): readonly Candidate[] {
 }
 
 /**
- * Writes of a serving ensemble do not change it. The letter keeps YAML from reading a number.
+ * Computes the token. The writes of a serving ensemble don't change it, and it includes a letter so
+ * that YAML doesn't read it as a number.
  *
  * The same disks can appear again, after absent members have served. So the token ends with the
  * generation in which it was first offered. A decision raises the generation: once it is outdated,

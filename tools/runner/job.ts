@@ -25,7 +25,7 @@ export interface Finished {
 
 const KILL_AFTER_MS = 5000
 
-/** The output goes to a file in `logs`, or to the terminal if `isLive`. */
+/** Runs one job. The output goes to a file in `logs`, or to the terminal if `isLive`. */
 export async function runJob(
   job: Job,
   logs: string,

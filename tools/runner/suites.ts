@@ -24,10 +24,16 @@ const BEHAVIOURS = 'test/interop/{behaviours/*,clients/node-client}.test.ts'
 /** Tests start many processes. With this cache, each module is compiled once for all of them. */
 const ENV = { NODE_COMPILE_CACHE: resolve('build', 'compiled') }
 
-/** Each process optimises its code anew, so tests of the same pure code share one. */
+/**
+ * The folders whose tests share one process each. Every process optimises its code anew, so sharing
+ * saves time.
+ */
 const GROUPS = ['operator', 'test/sim', 'node/pipeline', 'node']
 
-/** All cores are busy, so helper threads of the garbage collector would only cost time. */
+/**
+ * The flags for such a shared process. All cores are busy, so helper threads of the garbage
+ * collector would only cost time.
+ */
 const ONE_PROCESS = ['--test', '--test-isolation=none', '--no-parallel-scavenge']
 
 const QUICK_CHECKS = [
@@ -35,7 +41,9 @@ const QUICK_CHECKS = [
   jobOf('lint', [], ['node_modules/oxlint/bin/oxlint', '--deny-warnings']),
   jobOf('types', [], ['--run', 'check:types']),
 ]
-/** The lint rules that need types take twice as long as the compiler. */
+/**
+ * Checks that run only with the slow tests: lint with types takes twice as long as the compiler.
+ */
 const SLOW_CHECKS = [jobOf('lint with types', [], ['--run', 'check'])]
 
 export const SUITES: Readonly<Record<string, (filters: readonly string[]) => Plan>> = {
@@ -90,7 +98,10 @@ function slow(filters: readonly string[]): Plan {
   return planOf([...parts, ...jobsOf(whole), ...(filters.length === 0 ? SLOW_CHECKS : [])])
 }
 
-/** Two files run at a time, because each waits for timeouts about half of its time. */
+/**
+ * The plan for the interop tests. Two files run at a time, because each waits for timeouts about
+ * half of its time.
+ */
 function interop(filters: readonly string[]): Plan {
   // A test may have to install or compile its peer first.
   const jobs = find('test/interop/**/*.test.ts', filters).map(file => jobOf(file, [file], [], 30))
@@ -110,7 +121,10 @@ function interop(filters: readonly string[]): Plan {
   }
 }
 
-/** One application runs at a time, because each has up to five JVMs. */
+/**
+ * The plan for the tests with applications. One application runs at a time, because each has up to
+ * five JVMs.
+ */
 function apps(filters: readonly string[]): Plan {
   const env = { ...ENV, ZKCLUSTER_SLOWNESS: '2' }
   const files = find('test/apps/*.test.ts', filters)
@@ -139,7 +153,10 @@ function find(pattern: string, filters: readonly string[]): readonly string[] {
     .sort()
 }
 
-/** Pure code has no global state, so its tests can share a process. */
+/**
+ * Whether a test file covers pure code. That has no global state, so such tests can share a
+ * process.
+ */
 function isPure(file: string): boolean {
   return !file.includes('/io/') && !file.startsWith('test/interop/')
 }
@@ -178,8 +195,8 @@ function jobOf(
 }
 
 /**
- * Tests with sockets spend much of their time waiting. So two more workers than cores start with
- * them at once, while the others compute.
+ * Distributes the jobs over workers. Tests with sockets spend much of their time waiting. So two
+ * more workers than cores start with them at once, while the others compute.
  */
 function planOf(jobs: readonly Job[]): Plan {
   const { computing = [], waiting = [] } = Object.groupBy(jobs, ({ files }) =>

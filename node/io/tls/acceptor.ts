@@ -23,15 +23,18 @@ import { reasonOf } from './reason.ts'
 /** Callbacks for the connections of a port. */
 export interface ConnectionHandlers {
   readonly onSecure: (socket: TLSSocket) => void
-  /** Undefined: plaintext connections are closed. */
+  /** Receives plaintext connections. Without it, they are closed. */
   readonly onPlain: ((socket: Socket) => void) | undefined
-  /** Called before a handshake, which is expensive; false: the connection is closed instead. */
+  /**
+   * Called before a handshake, which is expensive. If it returns false, the connection is closed
+   * instead.
+   */
   readonly mayBegin?: (socket: Socket) => boolean
   /** Decides when a handshake begins. By default it begins at once. */
   readonly schedule?: (begin: () => void) => void
-  /** A peer that disconnects during the handshake causes no warning. */
+  /** If true, a peer that disconnects during the handshake causes no warning. */
   readonly ignoresDisconnects?: boolean
-  /** A handshake has ended. */
+  /** Called when a handshake has ended. */
   readonly onEnd?: (isAccepted: boolean) => void
 }
 
@@ -47,18 +50,24 @@ const NO_CERTIFICATE = 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE'
 /** OpenSSL's name for errors of the protocol itself. Others concern signatures and keys. */
 const TLS_ITSELF = 'SSL routines'
 const FORGED = 'its certificate is not signed by the authority of that name'
-/** With TLS 1.3, clients do not report the reason. */
+/**
+ * The message for a client that left during the handshake. With TLS 1.3, clients don't report their
+ * reason.
+ */
 const LEFT =
   'it disconnected during the handshake, as clients do that do not trust this certificate'
 const DISCONNECTS: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPIPE'])
 
 /** Requirements for client certificates. */
 export interface PeerRules extends Pick<TlsConfig, 'clientAuth' | 'clientHostnameVerification'> {
-  /** The configuration line that demands a certificate; absent: `clientAuth` of the credentials. */
+  /**
+   * The configuration line that demands a certificate. By default, that is `clientAuth` of the
+   * credentials.
+   */
   readonly neededBy?: string
 }
 
-/** Without `rules`, those of the credentials apply. */
+/** Creates a TLS port. Without `rules`, those of the credentials apply. */
 export function tlsPort(
   credentials: TlsCredentials,
   log: Log,
@@ -80,7 +89,7 @@ class Acceptor {
   /** The options in use. */
   #options: TlsCredentials['options'] | undefined
   #context: SecureContext | undefined
-  /** For clients that also support TLS 1.2. */
+  /** The context for clients that also support TLS 1.2. */
   #olderContext: SecureContext | undefined
 
   constructor(
@@ -161,8 +170,9 @@ class Acceptor {
   }
 
   /**
-   * Sets the context directly, because `setSecureContext` drops `allowPartialTrustChain`. Then
-   * only clients with certificates from a root could connect.
+   * Starts a handshake. It sets the context directly, because `setSecureContext` drops
+   * `allowPartialTrustChain`. Without that option, only clients with certificates from a root could
+   * connect.
    */
   #handshake(socket: Socket, hello: Buffer): void {
     const { options, config } = this.#credentials

@@ -11,7 +11,7 @@ import {
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { AS_JAVA, weaknessOf } from './weakness.ts'
 
-/** Longer than any path to an authority. */
+/** The most certificates that are read from a peer, which is more than any path to a CA has. */
 const SHOWN_MAX = 20
 const KNOWN_MAX = 100
 
@@ -32,7 +32,7 @@ export class PeerCertificates {
     this.#trust = trust
   }
 
-  /** The problem with the certificate of a handshake; undefined: none. */
+  /** Returns the problem with the certificate of a handshake, or undefined if it is accepted. */
   verifyPeer(socket: TLSSocket, side: Side): string | undefined {
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return 'there is none'

@@ -14,9 +14,9 @@ import { isNamedBy, serverNameOf } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
 /**
- * A running ensemble switches to TLS in three steps, and back in reverse order. First all members
- * accept both kinds (`portUnification`). Then all open TLS connections (`sslQuorum`). Then none
- * accepts plaintext.
+ * Secures the links. A running ensemble switches to TLS in three steps, and back in reverse order.
+ * First all members accept both kinds (`portUnification`). Then all open TLS connections
+ * (`sslQuorum`). Then none accepts plaintext.
  */
 export function secureLinks(
   credentials: TlsCredentials,
