@@ -17,7 +17,7 @@ export class Cables implements Route {
   readonly #networks: readonly number[]
   readonly #machines = new Map<number, Namespace>()
   readonly #delayMsOf: (id: number) => number
-  readonly #longCables: ChildProcess[] = []
+  readonly #longCables: { readonly id: number; readonly line: ChildProcess }[] = []
   #switches: Namespace | undefined
 
   /** `delayMsOf`: how long a packet takes from a machine to the switch, or the other way. */
@@ -73,7 +73,7 @@ export class Cables implements Route {
     const line = spawn(program, [...args, String(this.#delayMsOf(id))], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
-    this.#longCables.push(line)
+    this.#longCables.push({ id, line })
     await within(once(line.stdout, 'data'), 'a long cable')
     await switches.ip(
       `link add ${bridge} type bridge`,
@@ -102,6 +102,11 @@ export class Cables implements Route {
     return this.#machines.get(id)?.prefix ?? []
   }
 
+  /** Changes the delay of a machine that had one from the start. */
+  setDelay(id: number, delayMs: number): void {
+    for (const each of this.#longCables) if (each.id === id) each.line.stdin?.write(`${delayMs}\n`)
+  }
+
   /** Pulls a member's cable out of one network. */
   async pull(id: number, network: number = 1): Promise<void> {
     await this.#switches?.ip(`link set ${cable(id, network)} nomaster`)
@@ -112,7 +117,7 @@ export class Cables implements Route {
   }
 
   stop(): void {
-    for (const line of this.#longCables) line.kill()
+    for (const { line } of this.#longCables) line.kill()
     for (const machine of this.#machines.values()) machine.stop()
     this.#switches?.stop()
   }

@@ -1,7 +1,7 @@
 """Usage: long-cable.py DEVICE DEVICE DELAY_MS
 
-Creates two TAP devices, and passes each frame from one to the other after a delay. Ends with its
-standard input. Unlike netem, this needs no kernel module.
+Creates two TAP devices, and passes each frame from one to the other after a delay. A line on its
+standard input sets another delay, and it ends with that input. Unlike netem, this needs no kernel module.
 """
 import collections
 import fcntl
@@ -28,7 +28,11 @@ while True:
     timeout = max(0, queue[0][0] - time.monotonic()) if queue else None
     readable = select.select([one, other, sys.stdin], [], [], timeout)[0]
     if sys.stdin in readable:
-        break
+        line = sys.stdin.readline()
+        if not line:
+            break
+        delay = float(line) / 1000
+        continue
     for tap in readable:
         queue.append((time.monotonic() + delay, other if tap == one else one, os.read(tap, 65536)))
     while queue and queue[0][0] <= time.monotonic():

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { type ServerKind, startServer } from '../../harness/server.ts'
 import { OUTAGES, type Outage, type Outcome } from './scenes.ts'
+import { SLOWDOWNS } from './slowdowns.ts'
 
 interface OutageOptions {
   /** Names, separated by commas. Empty: all. */
@@ -18,7 +19,7 @@ export async function checkOutages({ only, peer, repeat }: OutageOptions): Promi
   const kinds = choose('--peer', peer, KINDS, kind => kind)
   await fillCompileCache()
   const failed = new Set<string>()
-  for (const outage of choose('--only', only, OUTAGES, ({ name }) => name)) {
+  for (const outage of choose('--only', only, [...OUTAGES, ...SLOWDOWNS], ({ name }) => name)) {
     console.log(`${outage.name}: ${outage.description} (bound: ${seconds(outage.boundMs)})`)
     for (const kind of kinds) {
       for (let play = 0; play < repeat; play++) {
@@ -56,8 +57,8 @@ async function playOnce(
   }
   const { pauseMs, needless } = outcome
   const pause = Number.isFinite(pauseMs)
-    ? `no writes for ${seconds(pauseMs)}`
-    : 'no writes for over 2 min'
+    ? `${outage.measures ?? 'no writes for'} ${seconds(pauseMs)}`
+    : 'did not recover'
   const isWell = pauseMs <= outage.boundMs && needless.length === 0
   return { text: [pause, ...needless].join('; '), isWell }
 }

@@ -25,6 +25,8 @@ export interface Outage {
   readonly description: string
   /** The longest pause that zkcluster may have. */
   readonly boundMs: number
+  /** What `pauseMs` means, if it isn't a pause of all writes. */
+  readonly measures?: string
   play(kind: ServerKind): Promise<Outcome>
 }
 
@@ -36,7 +38,7 @@ const SETTLE_MS = 3000
 const ACCUSATION = /id is in use|another process is member/
 const TLS_WARNING = /a connection was refused|a TLS connection to a member failed/
 
-async function withEnsemble(
+export async function withEnsemble(
   plan: { readonly kind: ServerKind; readonly voters: number; readonly leaderId: number },
   options: EnsembleOptions,
   work: (ensemble: Ensemble, leader: Member) => Promise<Outcome>,
@@ -73,7 +75,7 @@ function logged({ members }: Ensemble, pattern: RegExp): readonly string[] {
   })
 }
 
-function others({ members }: Ensemble, ...absent: readonly Member[]): readonly Member[] {
+export function others({ members }: Ensemble, ...absent: readonly Member[]): readonly Member[] {
   return members.filter(member => !absent.includes(member))
 }
 

@@ -1,0 +1,186 @@
+/** Members that are slow but still answer. The ensemble must work around them, and name them. */
+import { typed } from '../../../../cli/io/testing/run.ts'
+import type { Ensemble, Member } from '../../ensemble/ensemble.ts'
+import { ok } from '../../harness/client.ts'
+import type { ServerKind } from '../../harness/server.ts'
+import { pause } from '../../harness/wait.ts'
+import { needProgram } from '../../peers/command.ts'
+import { Cables, hostOf } from '../cables.ts'
+import { type Outage, others, withEnsemble } from './scenes.ts'
+
+const RECOVERY_MS = 30_000
+const GIVE_UP_MS = 60_000
+/** Writes are fast again once this many in a row have each taken less than `FAST_MS`. */
+const FAST_WRITES = 20
+const FAST_MS = 150
+const ADMIN = { 'admin.enableServer': true, 'admin.serverAddress': '127.0.0.1' }
+
+/** Makes the member slow. Returns a function that ends the fault. */
+type Fault = (member: Member, route: Cables, ensemble: Ensemble) => Promise<() => unknown>
+
+const lossy: Fault = async (member, route, ensemble) => {
+  const lost = 'numgen random mod 100 < 30'
+  await needProgram('nft', ['nftables'])
+  await route.machine(member.id).drop([`iifname net1 ${lost}`])
+  for (const { id } of others(ensemble, member)) {
+    await route.machine(id).drop([`ip saddr ${hostOf(member.id, 1)} ${lost}`])
+  }
+  return () => Promise.all(ensemble.members.map(({ id }) => route.machine(id).drop([])))
+}
+
+const distant: Fault = async ({ id }, route) => {
+  route.setDelay(id, 1500)
+  return () => route.setDelay(id, 1)
+}
+
+const pausing: Fault = async ({ server }) => {
+  const end = new AbortController()
+  const cycles = (async () => {
+    while (!end.signal.aborted) {
+      await server.suspend()
+      await pause(3000)
+      server.resume()
+      await pause(1000)
+    }
+  })()
+  return () => {
+    end.abort()
+    return cycles
+  }
+}
+
+const closedPort: Fault = async ({ id, ports }, route) => {
+  await needProgram('nft', ['nftables'])
+  await route.machine(id).drop([`tcp dport ${ports.quorum}`])
+  return () => route.machine(id).drop([])
+}
+
+/** The time until `isDone`, or Infinity after a minute. */
+async function msUntil(isDone: () => Promise<boolean>): Promise<number> {
+  const sinceMs = performance.now()
+  while (performance.now() - sinceMs < GIVE_UP_MS) {
+    const askedAtMs = performance.now()
+    if (await isDone().catch(() => false)) return askedAtMs - sinceMs
+    await pause(200)
+  }
+  return Number.POSITIVE_INFINITY
+}
+
+async function writesAreFast(member: Member): Promise<boolean> {
+  const client = await member.connect({ timeOut: 40_000 })
+  try {
+    for (let i = 0; i < FAST_WRITES; i++) {
+      const sinceMs = performance.now()
+      ok(await client.setData('/', 'probe'))
+      if (performance.now() - sinceMs > FAST_MS) return false
+    }
+    return true
+  } finally {
+    client.destroy()
+  }
+}
+
+/** What `zk doctor` says when it is given the addresses of all members. */
+async function doctorSays({ members }: Ensemble): Promise<string> {
+  const servers = members.map(({ port }) => `127.0.0.1:${port}`).join()
+  const adminPorts = members.map(({ ports }) => ports.admin).join()
+  return (await typed(servers, [`doctor --quick --admin-port ${adminPorts}`], { isNamed: true }))
+    .out
+}
+
+interface Slowdown extends Pick<Outage, 'boundMs' | 'description' | 'name'> {
+  readonly measures: string
+  /** Member 3 leads. */
+  readonly victimId: number
+  readonly fault: Fault
+  readonly culprit: RegExp
+  /** Called before the fault. The function that it returns says whether the ensemble has coped. */
+  readonly watch: (ensemble: Ensemble, victim: Member) => Promise<() => Promise<boolean>>
+}
+
+function outageOf({ victimId, fault, culprit, watch, ...named }: Slowdown): Outage {
+  const play = (kind: ServerKind): ReturnType<Outage['play']> => {
+    const route = new Cables(1, id => (fault === distant && id === victimId ? 1 : 0))
+    return withEnsemble({ kind, voters: 3, leaderId: 3 }, { route, cfg: ADMIN }, async ensemble => {
+      const victim = ensemble.member(victimId)
+      const hasCoped = await watch(ensemble, victim)
+      const end = await fault(victim, route, ensemble)
+      try {
+        const pauseMs = await msUntil(hasCoped)
+        if (kind === 'apache') return { pauseMs, needless: [] }
+        let said = ''
+        await msUntil(async () => culprit.test((said = await doctorSays(ensemble))))
+        const isRight = culprit.test(said) && !/No quorum|trouble with its disk/.test(said)
+        return { pauseMs, needless: isRight ? [] : [`zk doctor says: ${said}`] }
+      } finally {
+        await end()
+      }
+    })
+  }
+  return { ...named, play }
+}
+
+const SLOW_LEADER = {
+  victimId: 3,
+  boundMs: RECOVERY_MS,
+  measures: 'writes are slow for',
+  watch: async (ensemble: Ensemble) => () => writesAreFast(ensemble.member(1)),
+}
+
+export const SLOWDOWNS: readonly Outage[] = [
+  outageOf({
+    ...SLOW_LEADER,
+    name: 'lossy-leader',
+    description: "the leader's links lose 30% of their packets",
+    fault: lossy,
+    culprit: /The network of member 3 loses/,
+  }),
+  outageOf({
+    ...SLOW_LEADER,
+    name: 'distant-leader',
+    description: "the leader's links take 1.5 s",
+    fault: distant,
+    culprit: /The network of member 3 loses/,
+  }),
+  outageOf({
+    ...SLOW_LEADER,
+    name: 'pausing-leader',
+    description: 'the leader pauses for three seconds in every four',
+    fault: pausing,
+    culprit: /Member 3 keeps pausing/,
+    // The leader is fast during the one second in which it runs.
+    watch: async ensemble => async () => {
+      for (let i = 0; i < 3; i++) {
+        if (!(await writesAreFast(ensemble.member(1)))) return false
+        await pause(700)
+      }
+      return true
+    },
+  }),
+  outageOf({
+    name: 'lossy-follower',
+    description: "a follower's links lose 30% of their packets",
+    victimId: 1,
+    boundMs: GIVE_UP_MS,
+    measures: 'its clients stay for',
+    fault: lossy,
+    culprit: /The network of member 1 loses/,
+    watch: async (_, victim) => {
+      const client = await victim.connect({ timeOut: 40_000 })
+      return async () => {
+        await client.ask('ping').catch(() => undefined)
+        return client.raw.isClosed
+      }
+    },
+  }),
+  outageOf({
+    name: 'unused-port',
+    description: "a firewall drops a follower's quorum port",
+    victimId: 1,
+    boundMs: GIVE_UP_MS,
+    measures: 'zk doctor warns after',
+    fault: closedPort,
+    culprit: /The quorum port of member 1 can't be reached/,
+    watch: async ensemble => async () => /The quorum port/.test(await doctorSays(ensemble)),
+  }),
+]
