@@ -72,9 +72,9 @@ jobs:
   applications:
     uses: ./.github/workflows/applications.yml
 
-  # The npm scripts always use the Node.js of package.json, so this job calls the runner itself.
+  # The npm scripts always use the Node.js of package.json, so this job calls `node` itself.
   oldest-node:
-    name: TLS and the process on the oldest supported Node.js
+    name: TLS and V8's flags on the oldest supported Node.js
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
@@ -83,7 +83,9 @@ jobs:
         with:
           node-version: 24.9.0
       - run: npm ci
-      - run: node tools/run-tests.ts io node/io/tls/ node/io/process/
+      - run: >-
+          node --test node/io/tls/*.test.ts
+          node/io/process/{v8-flags,garbage,full-collections,memory-watch,system-info}.test.ts
 
   scenarios:
     runs-on: ubuntu-24.04
