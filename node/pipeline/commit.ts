@@ -193,7 +193,7 @@ function answer(
   observeLatency(pipeline, connection, pipeline.metrics.updatelatency, latencyMs, txn.zxid)
   if (txn.body.type === OpCode.createSession) {
     attach(pipeline, connection, txn.clientId, txn.body.timeoutMs)
-    connection.resumeFrames()
+    pipeline.wake(connection)
     return
   }
   if (failureOf(txn.body)?.err === ErrorCode.sessionMoved) {

@@ -278,17 +278,14 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#cutter.pause()
   }
 
-  /** Takes frames again after `onFrame` returned false, unless the connection is paused. */
-  resumeFrames(): void {
-    this.#owner.wake(this)
-  }
-
   /** Executes the requests that have arrived, until the connection has to pause. */
   takeFrames(): void {
     if (!this.isOpen || this.isPaused || this.phase === Phase.attaching) return
     const cutter = this.#cutter
     cutter.resume()
     while (this.#chunks !== undefined && !cutter.isPaused) this.#takeChunk(this.#chunks)
+    // What remains came later. Otherwise the latency of a flood would grow without end.
+    if (this.#chunks !== undefined) this.cameAtMs = Math.max(this.cameAtMs, this.heardAtMs)
     while (this.#readAhead !== undefined && !cutter.isPaused) {
       const chunk = this.#readAhead.take()
       if (this.#readAhead.bytes === 0) this.#readAhead = undefined
@@ -308,8 +305,6 @@ export class Connection implements Watcher, FrameHandler, Holder {
     }
     chunks.shift()
     this.#chunkBytes -= CHUNK_BYTES
-    // The remaining chunks came later. Otherwise the latency of a flood would grow without end.
-    this.cameAtMs = Math.max(this.cameAtMs, this.heardAtMs)
     if (chunks.length === 0) this.#chunks = undefined
   }
 

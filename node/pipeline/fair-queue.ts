@@ -97,6 +97,8 @@ export class FairQueue<T extends Client> {
   #beganMs = 0
   #beganBytes = 0
   #turnEndMs = 0
+  /** When the first input of this round arrived. */
+  #readFromMs: number | undefined = undefined
   /** Unless idle, `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
@@ -129,7 +131,13 @@ export class FairQueue<T extends Client> {
   /** Input of the client has arrived. Returns `hasTime`, and `end` must follow. */
   begin(client: T): boolean {
     this.#run(client, this.#loop.monotonicMs())
+    this.#readFromMs ??= this.#beganMs
     return this.hasTime(this.#beganMs)
+  }
+
+  /** After `begin`: how long that input has waited in its socket while others were read. */
+  get unreadMs(): number {
+    return this.#beganMs - this.#readFromMs!
   }
 
   /** Charges the client for its work. Call this before its output is sent. */
@@ -222,6 +230,7 @@ export class FairQueue<T extends Client> {
 
   /** While every round accepts a connection, slices and breaks last for several rounds. */
   readonly #endRound = (): void => {
+    this.#readFromMs = undefined
     const acceptedCount = this.#loop.acceptedCount()
     const hasAccepted = acceptedCount !== this.#acceptedCount
     this.#acceptedCount = acceptedCount

@@ -45,7 +45,7 @@ export function releaseConnects(pipeline: Pipeline): void {
     for (const [connection, request] of waiting) {
       // The client may have moved to another member, and its session must stay there.
       if (connection.isHungUp) connection.close('the client closed its side')
-      if (connection.isOpen && connect(pipeline, connection, request)) connection.resumeFrames()
+      if (connection.isOpen && connect(pipeline, connection, request)) pipeline.wake(connection)
     }
   })
 }

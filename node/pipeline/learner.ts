@@ -56,7 +56,7 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   }
   pipeline.sentToLeader.revalidated(open.connection, packet.zxid)
   attach(pipeline, open.connection, open.id, open.timeoutMs)
-  open.connection.resumeFrames()
+  pipeline.wake(open.connection)
 }
 
 /**

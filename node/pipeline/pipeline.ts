@@ -290,15 +290,16 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** Handles bytes from a client. `cameAtMs` says when they arrived. */
-  receive(connection: Connection, chunk: Uint8Array, cameAtMs?: number): void {
+  /** Handles bytes from a client. */
+  receive(connection: Connection, chunk: Uint8Array): void {
     const { queue, time } = this
     time.begin()
     connection.heardAtMs = time.nowMs
     this.metrics.bytes_received_count.value += chunk.length
     try {
       const { received } = connection.stats
-      connection.receive(chunk, cameAtMs ?? time.nowMs, queue.begin(connection))
+      const hasTime = queue.begin(connection)
+      connection.receive(chunk, time.nowMs - queue.unreadMs, hasTime)
       queue.end(connection.stats.received !== received)
       this.limits.holdIfFlooded(connection)
       this.memory.charge(chunk.length)

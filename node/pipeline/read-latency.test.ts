@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
 import { ConnectionStats } from './connection-stats.ts'
+import { TimedMember } from './testing/loop.ts'
 import { TestMember } from './testing/member.ts'
 
 test('a read waits for earlier reads of the same chunk', () => {
@@ -22,6 +23,18 @@ test('a read waits for earlier reads of the same chunk', () => {
   client.push(Buffer.concat(frames))
   equal(readlatency.count - before, 5)
   equal(readlatency.max, 5)
+})
+
+test('a read waits for the sockets that were read before in the same round', () => {
+  const member = new TimedMember()
+  const clients = [member.connect(), member.connect(), member.connect()]
+  member.setCost(1)
+  const { readlatency } = member.pipeline.metrics
+  for (let round = 1; round <= 2; round++) {
+    for (const client of clients) client.read(OpCode.exists, '/')
+    equal(readlatency.sum, round * (0 + 1 + 2))
+    member.loop.endRound()
+  }
 })
 
 test('the latencies of a connection start again after a reset', () => {

@@ -154,7 +154,7 @@ test('Kerberos log-ins take turns with other requests, and keep the order of the
   const counts = (): number[] => [...clients, other].map(({ replies }) => replies.length)
   deepEqual(counts(), [1, 0, 0, 1])
   // As a change of roles does.
-  member.pipeline.turn(() => clients[1]!.connection.resumeFrames())
+  member.pipeline.wake(clients[1]!.connection)
   clients[2]!.connection.close('it has left')
   deepEqual(counts(), [1, 0, 0, 1])
   for (let round = 0; round < 3; round++) member.timers.ring()

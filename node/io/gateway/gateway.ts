@@ -19,7 +19,6 @@ import { sendWhole } from '../http/http-answers.ts'
 import { mayBePage, type OwnNames, originRefusal, ownNames } from '../http/page-origin.ts'
 import { parseUrl } from '../http/parse-url.ts'
 import { serveClient } from '../net/client-listener.ts'
-import { ReadTurn } from '../net/read-turn.ts'
 import { inPackage } from '../package-root.ts'
 import { DashboardPages, PAGE_LOCATION } from './dashboard-pages.ts'
 import { LiveState } from './live-state.ts'
@@ -59,7 +58,6 @@ export class Gateway {
   readonly #hasOwnPort: boolean
   readonly #pages: DashboardPages
   readonly #rest: ZnodeRest
-  readonly #turn: ReadTurn
   /** One object for each kind, because connections are counted by listener object. */
   readonly #listeners: Readonly<Record<'plain' | 'secure', Listener>>
 
@@ -109,7 +107,6 @@ export class Gateway {
     }
     this.#pages = new DashboardPages(inPackage('dist/dashboard/'), log, hosts)
     this.#rest = new ZnodeRest(member, isWritable, request => this.#callerOf(request))
-    this.#turn = new ReadTurn(systemClock, systemTimers)
   }
 
   /** Whether the request opens a WebSocket. A plain request for `/live` is a health probe. */
@@ -206,7 +203,7 @@ export class Gateway {
       if (!isBinary) opened.close(TEXT_REFUSED, 'the client protocol is binary')
     })
     const { listener, remote } = this.#callerOf(request)
-    serveClient(this.#member, listener, createWebSocketStream(opened), remote, this.#turn)
+    serveClient(this.#member, listener, createWebSocketStream(opened), remote)
   }
 
   #callerOf(request: IncomingMessage): { readonly listener: Listener; readonly remote: Remote } {

@@ -5,13 +5,12 @@ import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { Listener, Remote } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
-import { systemClock, systemTimers } from '../clock.ts'
+import { systemClock } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { bind, bindHost } from './bind-host.ts'
 import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
 import { HandshakeQueue } from './handshake-queue.ts'
 import { peerSubject } from './peer-subject.ts'
-import { ReadTurn } from './read-turn.ts'
 import { countAccept, countRead } from './socket-garbage.ts'
 import { SocketTransport } from './socket-transport.ts'
 
@@ -42,17 +41,15 @@ export class ClientListener {
   port = 0
   readonly #server: NetServer
   readonly #sockets = new Set<Socket>()
-  readonly #turn: ReadTurn
 
-  private constructor(server: NetServer, turn: ReadTurn) {
+  private constructor(server: NetServer) {
     this.#server = server
-    this.#turn = turn
   }
 
   /** Opens the port. Rejects with the system's error, such as EADDRINUSE. */
   static async listen(member: Server, options: ClientListenerOptions): Promise<ClientListener> {
     const server = createServer({ noDelay: true, keepAlive: options.keepAlive })
-    const self = new ClientListener(server, new ReadTurn(member.pipeline.ports.clock, systemTimers))
+    const self = new ClientListener(server)
     const receive = self.#receiver(member, options)
     const { descriptors = DESCRIPTORS } = options
     const warnings = new WarningLimiter(member.pipeline.ports.log, systemClock)
@@ -136,7 +133,7 @@ export class ClientListener {
       port: socket.remotePort ?? 0,
       subject: peerSubject(socket),
     }
-    if (!serveClient(member, listener, socket, remote, this.#turn, tcp)) return
+    if (!serveClient(member, listener, socket, remote, tcp)) return
     this.#sockets.add(socket)
     socket.prependOnceListener('close', () => this.#sockets.delete(socket))
   }
@@ -151,7 +148,6 @@ export function serveClient(
   listener: Listener,
   socket: Duplex,
   remote: Remote,
-  turn: ReadTurn,
   tcp?: Socket,
 ): boolean {
   const { pipeline } = member
@@ -162,7 +158,7 @@ export function serveClient(
     return false
   }
   socket.on('data', (chunk: Buffer) => {
-    pipeline.receive(connection, chunk, turn.beganMs())
+    pipeline.receive(connection, chunk)
     countRead(chunk.length)
   })
   transport.onDrained = () => pipeline.drained(connection)

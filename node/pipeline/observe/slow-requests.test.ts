@@ -4,15 +4,16 @@ import { test } from 'node:test'
 import type { Log, LogValue } from '../../../lib/base/ports.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
+import { TestLoop } from '../testing/loop.ts'
 import { type Keys, NO_LOG, TestClock, TestMember } from '../testing/member.ts'
 import { LINES_PER_STAGE } from './slow-requests.ts'
 
 type Facts = Readonly<Record<string, LogValue>>
 
-function scene(config: Keys = {}, clock: TestClock = new TestClock()) {
+function scene(config: Keys = {}, clock: TestClock = new TestClock(), loop = new TestLoop()) {
   const lines: Facts[] = []
   const log: Log = { ...NO_LOG, warn: (_event, facts = {}) => void lines.push(facts) }
-  const member = new TestMember({ config, ports: { log, clock } })
+  const member = new TestMember({ config, ports: { log, clock, loop } })
   return { member, client: member.connect(), lines, clock }
 }
 
@@ -45,14 +46,14 @@ test('a slow write is logged with its client, and so is the read behind it', () 
 })
 
 test('requests that waited for the member have the stage queue', () => {
-  const { member, client, lines, clock } = scene()
-  const send = (type: number, write: Parameters<typeof client.requestFrame>[2]): void => {
-    const frame = client.requestFrame(client.takeXid(), type, write)
-    member.pipeline.receive(client.connection, frame, clock.nowMs - 2000)
-  }
-  send(OpCode.exists, out => out.string('/a').boolean(false))
-  send(OpCode.setData, out => out.string('/').buffer(null).int(-1))
-  send(OpCode.exists, out => out.string('/b').boolean(false))
+  const loop = new TestLoop()
+  const { member, client, lines, clock } = scene({}, new TestClock(), loop)
+  // The round in which the client has connected goes on for two seconds.
+  loop.spentMs += 2000
+  client.read(OpCode.exists, '/a')
+  client.setData('/', null)
+  client.read(OpCode.exists, '/b')
+  loop.runUntilIdle()
   clock.nowMs += 5
   member.settle()
   assert.deepEqual(brief(lines), [

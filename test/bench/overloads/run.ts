@@ -89,10 +89,10 @@ async function measure(
   for (const session of sessions) session.resetFigures()
   const removeLimit = cores === undefined ? undefined : limitCpu(pid, cores)
   const beganMs = performance.now()
-  let isOver = false
+  const run = { isOver: false }
   const stepsMs: number[] = []
   const repeat = async (step: Step): Promise<void> => {
-    while (!isOver) await step()
+    while (!run.isOver) await step()
   }
   // A step that hasn't ended counts with the time that it has taken so far.
   let stepBeganMs: number | undefined
@@ -105,12 +105,12 @@ async function measure(
   }
   for (const step of [...loops, timedStep]) {
     repeat(step).catch((error: unknown) => {
-      if (!isOver && !sessions.some(({ isLost }) => isLost)) throw error
+      if (!run.isOver && !sessions.some(({ isLost }) => isLost)) throw error
     })
   }
   const waits = (await askLightly(timeMs).finally(removeLimit)).toSorted((a, b) => a - b)
   const endMs = performance.now()
-  isOver = true
+  run.isOver = true
   const openMs = stepBeganMs === undefined ? 0 : endMs - stepBeganMs
   const figures = {
     lightP99Ms: waits[Math.ceil(waits.length * 0.99) - 1]!,

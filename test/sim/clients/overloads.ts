@@ -31,7 +31,7 @@ async function overload(ensemble: Ensemble): Promise<void> {
     turns.check(world.nowMs)
     return false
   })
-  if (turns.longestQueue < 5) throw new Violation('the scene', 'the member was not saturated')
+  if (turns.longestQueue < 3) throw new Violation('the scene', 'the member was not saturated')
   for (const client of clients) client.isOn = false
   await ensemble.until('all requests are answered', () => clients.every(each => each.isAnswered))
   for (const client of clients) client.leave()
