@@ -56,7 +56,10 @@ export interface ServerPorts {
   readonly compression: Compression
   readonly clock: Clock
   readonly timers: Timers
-  /** Absent: requests take no time, so none waits for its turn. */
+  /**
+   * The event loop whose time the clients share. Without it, requests take no time, so none waits
+   * for its turn.
+   */
   readonly loop?: EventLoop
   readonly random: Random
   readonly hash: Hash
@@ -291,7 +294,7 @@ export class Server {
     await this.snapshots.stop()
   }
 
-  /** See `AdminView.shedConnections`. */
+  /** Closes a share of the connections (`AdminView.shedConnections`). */
   async #shed(request: ShedRequest): Promise<number | undefined> {
     const { clock, log } = this.#ports
     const shedding = Shedding.begin(this.pipeline, request, clock.monotonicMs())

@@ -60,7 +60,7 @@ export class Archiver {
     return isComplete
   }
 
-  /** See `Maintenance.request`. */
+  /** Asks for a full copy of everything committed so far (`Maintenance.request`). */
   requestCopy(name: string): void {
     this.#maintenance.request(name)
   }

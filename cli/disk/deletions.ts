@@ -8,7 +8,7 @@ import { changesAt } from './blame.ts'
 /** A run of consecutive deletes by one session, such as `deleteall` makes. */
 export interface Deletion {
   readonly first: Zxid
-  /** See `Target`. */
+  /** The history in which the zxid was seen, because a zxid can occur in several (`Target`). */
   readonly history: string | undefined
   readonly firstMs: number
   lastMs: number

@@ -79,7 +79,10 @@ export async function settingsOf(
   }
 }
 
-/** For four-letter words, which need no login, so that the JAAS file may be unreadable. */
+/**
+ * The TLS options from the environment alone. Four-letter words need no login, so they work even if
+ * the JAAS file is unreadable.
+ */
 export function tlsOfVariables(env: Environment): Promise<TlsOptions | false> {
   return tlsOf(propertiesOf(undefined, env))
 }

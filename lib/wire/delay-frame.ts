@@ -6,7 +6,10 @@ import type { PeerId } from './ids.ts'
 import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
-/** Stands where a notification has its state. Members skip a notification with an unknown state. */
+/**
+ * Identifies a delay frame. It stands where a notification has its state, and members skip a
+ * notification with an unknown state.
+ */
 const MARK = 0x7a6b_6466
 
 /** One link, as the member at one end has measured it in the last few seconds. */
@@ -27,9 +30,9 @@ export interface DelayReport {
   readonly cpuMs: number
   /** The mean duration of a write of its transaction log. */
   readonly diskMs: number
-  /** It follows a leader, and accepts test connections on its quorum port. */
+  /** Whether the sender follows a leader, and accepts test connections on its quorum port. */
   readonly answersChecks: boolean
-  /** It has recently handed over the leadership because it was slow. */
+  /** Whether the sender has recently handed over the leadership because it was slow. */
   readonly hasYielded: boolean
   readonly links: readonly LinkReport[]
 }
@@ -52,7 +55,10 @@ export function encodeDelayFrame({ isAnswer, report, sequence }: DelayFrame): Ui
   return writer.written()
 }
 
-/** Undefined if the content is anything else. Later versions may append fields. Never throws. */
+/**
+ * Parses a delay frame, and returns undefined for any other content. Later versions may append
+ * fields. Never throws.
+ */
 export function readDelayFrame(content: Uint8Array): DelayFrame | undefined {
   const reader = new Reader(content)
   const ms = (): number => Math.max(0, reader.int()) / 1000

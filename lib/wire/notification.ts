@@ -46,7 +46,10 @@ export interface Notification {
   readonly stance?: Stance | undefined
 }
 
-/** How the sender gets on with the leader that it names, which may be the sender itself. */
+/**
+ * What the sender reports about its contact with the leader that it names, which may be the sender
+ * itself.
+ */
 export interface Stance {
   /** The leader has a quorum, and has synchronised the sender. */
   readonly isServed: boolean

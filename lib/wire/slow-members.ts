@@ -31,7 +31,10 @@ export function mergedFindings(reported: readonly DelayFinding[]): readonly Dela
   return all.filter(finding => !isExplained(finding))
 }
 
-/** A sentence that doesn't change with each measurement. */
+/**
+ * Describes a finding in one sentence without numbers, so the text doesn't change with each
+ * measurement.
+ */
 export function culpritText({ kind, member, others }: DelayFinding): string {
   if (kind === 'cpu') return `Member ${member} keeps pausing, or gets too little CPU.`
   if (kind === 'network') return `The network of member ${member} loses or delays packets.`

@@ -1,9 +1,12 @@
 import { highWord, lowWord } from '../../lib/wire/ids.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 
-/** Pieces of this length are few enough, and each still takes far less than a millisecond. */
+/**
+ * The length of one piece of output. It keeps the pieces few, and each still takes far less than a
+ * millisecond.
+ */
 export const PIECE_LENGTH = 4096
-/** More than any line about a connection. */
+/** An upper bound for the length of a line about a connection. */
 const LINE_MAX_BYTES = 1024
 const DIGITS = '0123456789abcdef'
 
@@ -15,7 +18,7 @@ export class AsciiLines {
   readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)
   #length = 0
 
-  /** Check this after each line, and call `take` if it is true. */
+  /** Whether a piece is complete. Check this after each line, and call `take` if it is true. */
   get isFull(): boolean {
     return this.#length >= PIECE_LENGTH
   }
@@ -34,7 +37,7 @@ export class AsciiLines {
     return this
   }
 
-  /** In decimal, rounded down. */
+  /** Appends a number in decimal, rounded down. */
   number(value: number): this {
     const whole = Math.floor(value)
     if (whole < 0 || !Number.isSafeInteger(whole)) return this.text(String(whole))
@@ -49,7 +52,7 @@ export class AsciiLines {
     return this
   }
 
-  /** As `hex` of `ids.ts`. */
+  /** Appends a number in the same format as `hex` in `ids.ts`. */
   hex(value: bigint): this {
     const high = highWord(value)
     const low = lowWord(value)

@@ -305,7 +305,10 @@ interface ExpirySet {
   readonly connections: Pick<ConnectionView, 'remote' | 'sessionId'>[]
 }
 
-/** Dates show only whole seconds, so the connections of one second form a set. */
+/**
+ * Lists the connections by their expiry time. Dates show only whole seconds, so the connections of
+ * one second form a set.
+ */
 function* expiryText(view: AdminView): Pieces {
   const sets = new Map<number, ExpirySet>()
   let count = 0

@@ -366,7 +366,7 @@ export class MemberView implements AdminView {
     return this.#ports.clock.monotonicMs() < this.#withdrawnUntilMs
   }
 
-  /** See `RiskMonitor.sample`. */
+  /** Takes a sample for the risk monitor (`RiskMonitor.sample`). */
   sampleGrowth(): void {
     this.#risks.sample()
   }

@@ -145,7 +145,7 @@ function disks(view: AdminView): DisksFields {
   }
 }
 
-/** See `stateToken`. */
+/** A token for the state of the disks that an administrator is shown (`stateToken`). */
 export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
 }

@@ -106,7 +106,7 @@ export interface AdminView {
    * server.
    */
   disks(): Disks
-  /** See `AdminOperations.recover`. */
+  /** Makes this member's data the chosen history (`AdminOperations.recover`). */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
   /**
    * Closes a share of the connections, and returns their number. Returns undefined if another call

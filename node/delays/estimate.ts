@@ -10,11 +10,15 @@ import { meanOf } from './samples.ts'
 export type Reports = ReadonlyMap<PeerId, DelayReport>
 
 /**
- * A busy member's timers are late too, and a leader is always busier than its followers. Another
- * leader would be just as busy, so only delays that ordinary load doesn't cause are counted.
+ * CPU delays below this are ignored. A busy member's timers are late too, and a leader is always
+ * busier than its followers. Another leader would be just as busy, so only delays that ordinary
+ * load doesn't cause are counted.
  */
 const CPU_COUNTS_FROM_MS = 300
-/** One retransmission takes 200 ms, so a link that loses a tenth of its packets exceeds this. */
+/**
+ * Jitter below this is ignored. One retransmission takes 200 ms, so a link that loses a tenth of
+ * its packets exceeds it.
+ */
 const JITTER_COUNTS_FROM_MS = 50
 /** A leader is clearly slower than another one if writes take twice as long, and this much more. */
 const GAIN_LEAST_MS = 20

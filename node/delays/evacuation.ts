@@ -4,14 +4,20 @@ import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 
 /** The share of the remaining clients in each round, so that they don't all reconnect at once. */
 const ROUND_PERCENTAGES = [25, 50, 100]
-/** The first round waits as long, so that a member that recovers soon keeps its clients. */
+/**
+ * The pause before each round, including the first, so that a member that recovers soon keeps its
+ * clients.
+ */
 const ROUND_EVERY_MS = 6000
-/** Clients that know no other member come back, and must not be disconnected all the time. */
+/**
+ * The pause before clients are sent away again. Those that know no other member come back, and must
+ * not be disconnected all the time.
+ */
 const REPEAT_AFTER_MS = 600_000
 
 export class Evacuation {
   #round = 0
-  /** Undefined while this member isn't slow. */
+  /** When the next round is due. Undefined while this member isn't slow. */
   #dueAtMs: number | undefined = undefined
   #restsUntilMs = Number.NEGATIVE_INFINITY
 

@@ -3,7 +3,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 import { cpuDelayMs, isPortClosed, linkBetween, type Reports } from './estimate.ts'
 
-/** No two places on earth are this far apart. */
+/** A longer round trip counts as a fault, because no two places on earth are this far apart. */
 const DISTANCE_MOST_MS = 500
 
 /** What is wrong at this moment. `voters` are the members that measure all links between them. */
@@ -25,7 +25,10 @@ interface MeasuredLink {
   readonly delayMs: number
 }
 
-/** A silent member is shown as down, and a member without CPU makes all its links look slow. */
+/**
+ * The links that can be judged. Silent members are left out because they are shown as down, and
+ * members without CPU because all their links look slow.
+ */
 function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
   const running = ids.filter(id => cpuDelayMs(reports, id) === 0)
   return running.flatMap((a, i) =>

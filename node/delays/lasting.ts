@@ -4,7 +4,10 @@
  */
 import { WINDOW_MS } from './link-meter.ts'
 
-/** A single pause shows in the means for one window, so it never lasts for this long. */
+/**
+ * How long a condition must hold to count as lasting. A single pause shows in the means for only
+ * one window.
+ */
 const LASTS_FROM_MS = 2 * WINDOW_MS
 /** A condition that has ended is forgotten after this time at the latest. */
 const CREDIT_MOST_MS = 20_000
@@ -34,7 +37,7 @@ export class Lasting<T> {
     return confirmed.map(({ value }) => value)
   }
 
-  /** `holding` has the conditions that hold at this moment. */
+  /** Advances the time of all conditions. `holding` has those that hold at this moment. */
   update(holding: ReadonlyMap<string, T>, nowMs: number): void {
     const elapsedMs = nowMs - this.#updatedAtMs
     const tracked = new Map<string, Tracked<T>>()

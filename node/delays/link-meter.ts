@@ -23,7 +23,10 @@ export class LinkMeter {
     this.#heardAtMs = nowMs
   }
 
-  /** Earlier pings were lost with a connection that has been replaced. They took this long too. */
+  /**
+   * Records the answer to a ping. Earlier pings without an answer were lost with a replaced
+   * connection, and count as answered now.
+   */
   answered(sequence: number, nowMs: number): void {
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
       if (next.sequence > sequence) return
@@ -32,7 +35,7 @@ export class LinkMeter {
     }
   }
 
-  /** Undefined before the first answer. */
+  /** The current figures of the link. Undefined before the first answer. */
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
     const all = this.#roundTrips.since(Number.NEGATIVE_INFINITY)
     if (all.length === 0) return undefined

@@ -10,7 +10,10 @@ import { PortCheck } from './port-check.ts'
 import { meanOf, Samples } from './samples.ts'
 
 export const PING_EVERY_MS = 1000
-/** On a link that loses many packets, reports can be this far apart. */
+/**
+ * How long a member's report stays valid. On a link that loses many packets, reports can be this
+ * far apart.
+ */
 const REPORT_KEPT_MS = 30_000
 /** A missing election connection is opened again after this many pings. */
 const REOPEN_EVERY = 5
@@ -32,7 +35,7 @@ export interface DelayNetwork {
 /** This member's place in the ensemble at one moment. */
 export interface Place {
   readonly voters: readonly PeerId[]
-  /** Undefined unless this member serves. */
+  /** The leader's id. Undefined unless this member serves. */
   readonly leader: PeerId | undefined
   readonly hasYielded: boolean
 }
@@ -77,7 +80,7 @@ export class Measurements {
     return reports
   }
 
-  /** A member's notification shows whether it reads delay frames. */
+  /** Records whether a member reads delay frames, which its notification shows. */
   onVote(from: PeerId, readsFrames: boolean): void {
     const [into, outOf] = readsFrames
       ? [this.#readers, this.#unable]
@@ -86,12 +89,18 @@ export class Measurements {
     outOf.delete(from)
   }
 
-  /** Another process may be at the other end of the new connection. */
+  /**
+   * Forgets that the member reads delay frames, because a new connection may lead to another
+   * process.
+   */
   onPeerUp(id: PeerId): void {
     this.#readers.delete(id)
   }
 
-  /** The result of the port check stays, because a firewall outlasts a restart. */
+  /**
+   * Forgets the measurements of a member. A closed port is remembered, because a firewall outlasts
+   * a restart.
+   */
   onPeerDown(id: PeerId): void {
     this.#readers.delete(id)
     const port = this.#peers.get(id)?.port
@@ -113,7 +122,9 @@ export class Measurements {
     else this.#network.tell(from, encodeDelayFrame({ isAnswer: true, sequence, report: this.#own }))
   }
 
-  /** Call this every `PING_EVERY_MS`. `lateMs` says how late the call is. */
+  /**
+   * Pings the other members. Call this every `PING_EVERY_MS`. `lateMs` says how late the call is.
+   */
   ping({ hasYielded, leader, voters }: Place, lateMs: number, nowMs: number): void {
     const isVoter = voters.includes(this.#me)
     const watched = (isVoter ? voters : voters.filter(id => id === leader)).filter(

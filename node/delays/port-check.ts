@@ -1,7 +1,10 @@
 /** Tests now and then whether one other voter's quorum port can be reached. */
 
 const CHECK_EVERY_MS = 20_000
-/** The port also closes for a moment when its member changes its role. */
+/**
+ * A port counts as closed after this many failed tests. It also closes for a moment when its member
+ * changes its role.
+ */
 const FAILURES_LEAST = 3
 
 export class PortCheck {
@@ -22,7 +25,7 @@ export class PortCheck {
     })
   }
 
-  /** This member follows the other one, so the port is open. */
+  /** Records that the port is open. Called while this member follows the other one. */
   confirm(): void {
     this.#failures = 0
   }

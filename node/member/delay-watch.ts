@@ -21,11 +21,13 @@ import type { Peer, PeerDescription } from '../zab/peer.ts'
 const YIELDED_MS = 3_600_000
 /** A hand-over that has failed is tried again after this time, plus the time that it may take. */
 const RETRY_MS = 2000
-/** The successor's answers cross the slow link several times. */
+/**
+ * The extra time for a successor, in round trips: its answers cross the slow link several times.
+ */
 const SUCCESSOR_ROUND_TRIPS = 3
 const SUCCESSOR_WAIT_MOST_MS = 10_000
 
-/** The longest pause of a process is a few times the mean delay of its timers. */
+/** The longest pause of a process, as a multiple of the mean delay of its timers. */
 const PAUSES_IN_WRITE = 4
 
 interface DelayWatchOptions {
@@ -35,9 +37,11 @@ interface DelayWatchOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly timers: Timers
   readonly log: Log
-  /** `leader.autoHandOver`. */
+  /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
-  /** `extraWaitMs` is added to the time that the successor has for its answers. */
+  /**
+   * Begins a hand-over. `extraWaitMs` is added to the time that the successor has for its answers.
+   */
   readonly handOver: (to: PeerId, extraWaitMs: number) => void
   /** Disconnects this share of the clients that may be moved. */
   readonly moveClients: (percentage: number) => void
@@ -85,7 +89,10 @@ export class DelayWatch {
     this.#options.network.answerChecks(false)
   }
 
-  /** The quorum port is needed for leading, and Apache's learners must not find it half open. */
+  /**
+   * Stops accepting test connections on the quorum port. That port is needed for leading, and
+   * Apache's learners must not find it half open.
+   */
   onRoleChange(): void {
     this.#options.network.answerChecks(false)
   }
@@ -97,7 +104,7 @@ export class DelayWatch {
     return { reports, writeMs, findings: [...this.#findings.lasting.values()] }
   }
 
-  /** A write of the log may seem to take this long only because the process keeps pausing. */
+  /** The part of a log write's duration that pauses of the process can explain. */
   get excusedWriteMs(): number {
     const { clock, me } = this.#options
     const nowMs = clock.monotonicMs()
@@ -139,7 +146,7 @@ export class DelayWatch {
     if (percentage !== undefined) moveClients(percentage)
   }
 
-  /** A finding is logged by the leader, and by the member that it names. */
+  /** Logs findings that begin or end. Only the leader and the member that a finding names do so. */
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options
     const before = this.#findings.lasting
@@ -184,7 +191,10 @@ export class DelayWatch {
     handOver(best.id, extraWaitMs)
   }
 
-  /** Apache and earlier versions measure nothing, so the estimates would be incomplete. */
+  /**
+   * Whether an automatic hand-over is allowed. It isn't while a voter runs Apache or an earlier
+   * version, because those measure nothing.
+   */
   #mayHandOver(member: PeerDescription): boolean {
     if (!this.#options.mayHandOver || member.phase !== 'established') return false
     return !voterIds(member).some(id => this.measurements.isUnable(id))

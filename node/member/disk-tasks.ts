@@ -54,12 +54,15 @@ interface DiskTasksOptions {
   readonly snapshots: SnapshotKeeper
   /** Opens a log writer whose next entry follows `lastZxid`. */
   readonly openLog: (lastZxid: Zxid, onDurable: (upTo: Zxid) => void) => LogWriter
-  /** See `LogWriterOptions`. */
+  /**
+   * Tries to free space on a full disk, and resolves to whether to write again
+   * (`LogWriterOptions`).
+   */
   readonly reclaimSpace?: () => Promise<boolean>
   /** Stores a proposed configuration. Rejects if it could be missing after a restart. */
   readonly writeNextConfig: (membership: Membership) => Promise<void>
   readonly events: DiskTaskEvents
-  /** See `MemoryShares.bufferBytes`. */
+  /** The memory for transactions that are kept for learners (`MemoryShares.bufferBytes`). */
   readonly bufferBytes: number
   readonly storage: Pick<Config['storage'], 'commitLogCount' | 'snapshotSizeFactor'>
 }

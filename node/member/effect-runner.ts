@@ -63,7 +63,7 @@ export class EffectRunner {
     return this.#configWritten
   }
 
-  /** See `Ensemble.isExact`. */
+  /** Whether the tree shows nothing newer than its zxid. */
   get isExact(): boolean {
     return this.#isExact
   }

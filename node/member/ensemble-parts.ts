@@ -25,7 +25,7 @@ export interface EnsembleParts {
    * being executed.
    */
   readonly input: (input: Input) => void
-  /** See `Ensemble.onChange`. */
+  /** Called when the role, the configuration or a connection to another member changes. */
   readonly onChange: () => void
   readonly isStopped: () => boolean
 }

@@ -46,9 +46,9 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** Called when a disk operation has failed, after which the member must stop. */
   readonly onFatal: (error: StorageError) => void
   readonly treeLimits?: TreeLimitStore
-  /** `leader.autoHandOver`. */
+  /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
-  /** This member is slow, so this share of its clients should go to the other members. */
+  /** Called when this member is slow, to send this share of its clients to the other members. */
   readonly moveClients: (percentage: number) => void
   /** Called when it is this member's turn to write the snapshot that it has asked for. */
   readonly onSnapshotTurn: () => void
@@ -164,7 +164,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#peer.describe()
   }
 
-  /** See `Peer.disks`. */
+  /** The reports of this member's disk and of the disks that it has heard of. */
   disks(): Disks {
     return this.#peer.disks()
   }
@@ -180,7 +180,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     })
   }
 
-  /** See `DiskTasks.logged`. */
+  /** Resolves when the log is durable up to `upTo` (`DiskTasks.logged`). */
   logged(upTo: Zxid): Promise<void> {
     return this.#disk.logged(upTo)
   }
@@ -218,7 +218,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return true
   }
 
-  /** See `Peer.hasApacheFollower`. */
+  /** Whether this member leads a voter that doesn't support hand-overs. */
   get hasApacheFollower(): boolean {
     return this.#peer.hasApacheFollower
   }
@@ -333,7 +333,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'logRead', token, slice })
   }
 
-  /** See `DiskTasks.waitingBytes`. */
+  /** The size of the log entries that wait behind other disk tasks. */
   get waitingBytes(): number {
     return this.#disk.waitingBytes
   }

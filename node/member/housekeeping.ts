@@ -1,4 +1,4 @@
-/** What every member does from its start to its end, whatever its role. */
+/** The background work of a member, which runs from start to stop in every role. */
 import type { Alarm, Log, Timers } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Config } from '../config/config.ts'
@@ -26,25 +26,30 @@ interface HousekeepingPorts {
 /** How often the free disk space, the memory and the write in progress are checked. */
 const CHECK_MS = 500
 const SET_ASIDE_CHECK_MS = 5000
-/** A member that waits for disk space repeats that in its log. */
+/** How often a member that is waiting for disk space repeats that in its log. */
 const FULL_AGAIN_MS = 30_000
 /**
- * A leader without disk space hands over the leadership. Before it does so again, it waits twice as
- * long.
+ * The first pause before a leader without disk space hands over again. The pause doubles each time.
  */
 const HAND_OVER_LEAST_MS = 60_000
 /** A member that still leads after this time has found no successor. */
 const HAND_OVER_GRACE_MS = 3000
 /** A leader keeps its role through a disk stall of this length, even with a short `syncLimit`. */
 const STALL_TOLERATED_MS = 30_000
-/** The same while the transactions that wait for the disk are about to fill their buffer. */
+/**
+ * The shorter limit for a stall while the transactions that wait for the disk are about to fill
+ * their buffer.
+ */
 const STALL_WITH_BACKLOG_MS = 5000
 
 /** The member's part in an ensemble, if it has one, and its present log. */
 interface Lead {
-  /** Monotonic time at which this member became leader; 0: it does not lead. */
+  /** The monotonic time at which this member became leader, or 0 if it doesn't lead. */
   readonly sinceMs: () => number
-  /** False when no member with disk space can take over, or this one does not lead. */
+  /**
+   * Hands over the leadership. Returns false if this member doesn't lead, or no member with disk
+   * space can take over.
+   */
   readonly handOver: () => boolean
   /** Whether the ensemble has other voters. */
   readonly hasOthers: () => boolean
@@ -53,7 +58,7 @@ interface Lead {
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
   readonly writer: StallWatchOptions['writer']
-  /** See `DelayWatch.excusedWriteMs`. */
+  /** The part of a log write's duration that pauses of the process can explain. */
   readonly excusedWriteMs?: () => number
 }
 
@@ -97,7 +102,8 @@ export class Housekeeping {
       log: ports.log,
       reclaimSpace: isPurging ? [() => this.#purge(), () => this.#purgeToNewest()] : [],
       hasOthers: lead.hasOthers,
-      // Called during an append, when consensus must not get another input: so the decision waits.
+      // Defer the decision, because this is called during an append, when consensus must not get
+      // another input.
       onChange: () => ports.timers.soon(() => this.decideOnWrites()),
     })
     this.stall = new StallWatch({
@@ -171,7 +177,7 @@ export class Housekeeping {
     this.space.stop()
   }
 
-  /** A new snapshot makes an older one superfluous. */
+  /** Called after a snapshot, which makes an older one unnecessary. */
   snapshotTaken(): void {
     if (this.#config.storage.purge.intervalMs > 0) void this.#purge()
   }
@@ -194,9 +200,10 @@ export class Housekeeping {
   }
 
   /**
-   * A leader whose disk hangs keeps serving, because other voters commit without it. A hand-over
-   * would disconnect its clients, so it waits until the disk seems to have failed for good. It acts
-   * earlier if its buffer fills up: with a full buffer it would stop reading from its followers.
+   * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because other
+   * voters commit without it. A hand-over would disconnect its clients, so it waits until the disk
+   * seems to have failed for good. It acts earlier if its buffer fills up: with a full buffer it
+   * would stop reading from its followers.
    */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
@@ -220,10 +227,10 @@ export class Housekeeping {
   }
 
   /**
-   * The member that decides on writes refuses them while its log has no disk space. Learners do not
-   * refuse: the leader may have space. A leader without space first hands over the leadership, and
-   * refuses writes if the leadership comes back. Call this when a role begins, too: the disk of a
-   * successor may be as full.
+   * Decides whether writes are accepted. A leader or standalone server refuses them while its log
+   * has no disk space. Learners do not refuse: the leader may have space. A leader without space
+   * first hands over the leadership, and refuses writes if the leadership comes back. Call this
+   * when a role begins, too: the disk of a successor may be as full.
    *
    * A leader also refuses writes while no quorum has space. Otherwise it would fill those disks to
    * the last byte, and then no member could serve reads.
@@ -245,7 +252,8 @@ export class Housekeeping {
     const nowMs = ports.clock.monotonicMs()
     if (nowMs - this.#handOverAtMs >= this.#handOverWaitMs && this.#lead.handOver()) {
       this.#ports.log.warn('the leadership is handed over: another member has free disk space')
-      // If no disk had space, the leadership would move in a circle for ever.
+      // Wait longer each time. Otherwise, if no disk had space, the leadership would go round in
+      // circles forever.
       if (this.#handOverAtMs !== Number.NEGATIVE_INFINITY) this.#handOverWaitMs *= 2
       this.#handOverAtMs = nowMs
     }
@@ -288,7 +296,7 @@ export class Housekeeping {
   }
 }
 
-/** A late alarm shows how long the whole process stood still. */
+/** Detects pauses of the whole process by measuring how late a timer fires. */
 function watchPauses(
   { config, metrics, ports: { clock } }: Pipeline,
   { log, timers }: HousekeepingPorts,
@@ -306,8 +314,8 @@ function watchPauses(
 }
 
 /**
- * Closes connections that never sent a connect request, and those silent longer than their session
- * lives.
+ * Closes connections that never sent a connect request, and those that have been silent for longer
+ * than their session timeout.
  */
 function closeIdle(pipeline: Pipeline): void {
   const { config } = pipeline

@@ -151,7 +151,10 @@ export function zabOptions(
   }
 }
 
-/** A healthy process can pause for several hundred milliseconds, however short a tick is. */
+/**
+ * The lower bound of the leader's timeout. A healthy process can pause for several hundred
+ * milliseconds, however short a tick is.
+ */
 const LEADER_TIMEOUT_LEAST_MS = 1000
 
 function leaderTimeoutMs(tickTimeMs: number, configuredMs: number = 2 * tickTimeMs): number {

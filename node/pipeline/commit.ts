@@ -265,8 +265,8 @@ function isLong(request: Waiting): boolean {
 }
 
 /**
- * Whether the remaining requests can wait. They cannot if a write is among them: it may be applied
- * before, and replies leave in order.
+ * Whether none of the connection's remaining requests is a write. Only then can they wait for a
+ * later turn: a write may be applied before that, and replies leave in order.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
   // These writes join the others later: `SessionCloser` may put a closeSession off.

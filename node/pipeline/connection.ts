@@ -184,7 +184,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Bytes that wait for the connection's turn, and their memory. They follow those in the cutter. */
   #chunks: Uint8Array[] | undefined = undefined
   #chunkBytes = 0
-  /** Set while it holds bytes. They follow the chunks. */
+  /** Further received bytes, which follow the chunks. Undefined while there are none. */
   #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
   #framesBytes = 0
@@ -234,8 +234,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Bytes from the socket, which may be kept without a copy. A ConnectRequest, a four-letter word
-   * and the first parts of a long request never wait for a turn.
+   * Takes bytes from the socket, which may be kept without a copy. A ConnectRequest, a four-letter
+   * word and the first parts of a long request never wait for a turn.
    */
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
@@ -309,8 +309,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * The client closed its side. The connection ends once all frames that arrived before are taken.
-   * That needs a turn, because thousands of clients may leave together.
+   * Called when the client has closed its side. The connection ends once all frames that arrived
+   * before are taken. That needs a turn, because thousands of clients may leave together.
    */
   hangUp(): void {
     this.#isHungUp = true
@@ -328,7 +328,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#cutter.pause()
   }
 
-  /** If this was the last reason, the requests that have arrived meanwhile are taken. */
+  /**
+   * Removes one reason to pause. If it was the last, the requests that have arrived meanwhile are
+   * taken.
+   */
   resume(reason: Pause): void {
     if (!this.isPausedFor(reason)) return
     this.clearPause(reason)
@@ -446,7 +449,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return nowMs - this.heardAtMs >= timeoutMs * SILENT_PART ? timeoutMs : undefined
   }
 
-  /** Stands in for the client's pings, which the member does not execute while it has to wait. */
+  /**
+   * Keeps the session alive in place of the client's pings, which aren't executed while the
+   * connection waits.
+   */
   keepSession(): void {
     const { session } = this
     if (session === undefined || session.isGone || !this.isOpen) return

@@ -13,7 +13,10 @@ import { Ring } from '../../lib/base/ring.ts'
 
 /** Long enough that the cost of a round, and of its write to the log, hardly matters. */
 export const SLICE_MS = 5
-/** Waiting connections share a slice, but shorter turns would mostly pay for system calls. */
+/**
+ * The shortest turn. Waiting connections share a slice, but shorter turns would mostly pay for
+ * system calls.
+ */
 export const TURN_MIN_MS = 0.25
 /**
  * While connections wait, connected clients keep a quarter of the time. They are only slowed down,
@@ -40,9 +43,14 @@ const SEND_MS = 0.01
  */
 const CHARGED_MAX_MS = 0.1
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
-/** Requests that wait count in advance, or a flood would begin with the best rank. */
+/**
+ * The time that is charged in advance for each byte of waiting requests. Without it, a flood would
+ * begin with the best rank.
+ */
 const MS_PER_WAITING_BYTE = 0.00003
-/** Rank 0 has used less than this. Each further rank has used up to twice as much. */
+/**
+ * The time that a connection of rank 0 has used at most. The limit doubles with each further rank.
+ */
 const FIRST_RANK_MS = 0.032
 const CROWD_RANK = 10
 /**
@@ -74,7 +82,7 @@ interface Client {
   readonly handledBytes: number
 }
 
-/** For a member whose work takes no time, so that nothing ever waits. */
+/** An event loop in which work takes no time, so that nothing ever waits. */
 export const TIMELESS_LOOP: EventLoop = {
   monotonicMs: () => 0,
   cpuMs: () => 0,
@@ -128,7 +136,7 @@ export class FairQueue<T extends Client> {
     return nowMs < this.#turnEndMs || (this.#length === 0 && nowMs < this.#sliceEndMs)
   }
 
-  /** Input of the client has arrived. Returns `hasTime`, and `end` must follow. */
+  /** Starts charging a client whose input has arrived. Returns `hasTime`. `end` must follow. */
   begin(client: T): boolean {
     this.#run(client, this.#loop.monotonicMs())
     this.#readFromMs ??= this.#beganMs
@@ -152,7 +160,7 @@ export class FairQueue<T extends Client> {
     if (usage.crowdTurns > 0) usage.crowdTurns--
   }
 
-  /** The client gets one turn. Call this only after `hasTime` has returned false. */
+  /** Queues the client for one turn. Call this only after `hasTime` has returned false. */
   add(client: T, waitingBytes: number): void {
     const { usage } = client
     const nowMs = this.#loop.monotonicMs()
@@ -196,7 +204,7 @@ export class FairQueue<T extends Client> {
     }
   }
 
-  /** Returns the time that the turn took. */
+  /** Gives the first client of a rank its turn. Returns the time that the turn took. */
   #serveFirst(rank: Ring<T>, nowMs: number, turnMs: number): number {
     this.#length--
     this.#turnEndMs = nowMs + turnMs

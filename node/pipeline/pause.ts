@@ -3,9 +3,9 @@
  * `Connection.pause` and `Connection.resume`. The connection continues when no reason is left.
  */
 export const Pause = {
-  /** See `Limits.mustHold`. */
+  /** The member holds the connection back (`Limits.mustHold`). */
   backPressure: 1,
-  /** It is in the `FairQueue`. */
+  /** The connection waits for its turn in the `FairQueue`. */
   turn: 2,
   /** The connection's session is above `session.maxRequestsPerSecond`. */
   requestRate: 4,

@@ -61,7 +61,10 @@ export interface PipelinePorts {
   readonly ensemble?: EnsemblePort
   readonly clock: Clock
   readonly timers: Pick<Timers, 'after'>
-  /** Absent: requests take no time, so none waits for its turn. */
+  /**
+   * The event loop whose time the clients share. Without it, requests take no time, so none waits
+   * for its turn.
+   */
   readonly loop?: EventLoop
   readonly random: Random
   readonly log: Log

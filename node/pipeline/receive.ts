@@ -114,7 +114,7 @@ export const REQUESTS_PER_CHECK = 16
 /** With this much output, requests are not cheap. */
 const MUCH_OUTPUT_BYTES: number = 64 << 10
 
-/** After a request: whether the next one is taken at once. If not, the connection waits. */
+/** Whether the connection's next request is taken at once. If not, the connection waits. */
 function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: boolean): boolean {
   if (!limits.mayRead(connection)) return false
   const isCheckDue =

@@ -32,7 +32,7 @@ export class WriteRequest {
   bytes: Uint8Array = NO_BYTES
   /** The size of that entry, also on a standalone member. */
   sizeBytes = 0
-  /** See `TreeGrowth`. */
+  /** What this request adds to the memory of the tree (`TreeGrowth`). */
   growthBytes = 0
   /** What the client sent, kept for the audit log only. */
   frame: Uint8Array | undefined = undefined

@@ -74,7 +74,7 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly onError: () => void
   /** Called when the log must continue in a new file. */
   readonly onRoll: () => void
-  /** See `SnapshotOptions`. */
+  /** Resolves when everything that the tree shows is in the log (`SnapshotOptions`). */
   readonly untilLogged: () => Promise<void>
   readonly spareBytes?: (() => number) | undefined
   /** Coordinates snapshots with the other members. Absent on a standalone server. */

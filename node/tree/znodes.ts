@@ -124,7 +124,7 @@ export class Znodes {
     return this.findHashed(this.hashOf(view, start, length), view, start, length)
   }
 
-  /** See `PathIndex.warm`. */
+  /** Prefetches the index slots of these hashes (`PathIndex.warm`). */
   warm(hashes: Int32Array, count: number): void {
     this.#index.warm(hashes, count)
   }

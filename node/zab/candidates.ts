@@ -18,7 +18,10 @@ export class Candidates {
     this.#core = core
   }
 
-  /** For `Stance.passesOver`. It names only the failures that this member has seen itself. */
+  /**
+   * The members that this one passes over because it has seen them fail itself, as bits for
+   * `Stance.passesOver`.
+   */
   get ownObjections(): number {
     const own = this.#passedOver.filter(id => this.#core.failedLeaders.has(id))
     return own.reduce((bits, id) => bits | this.#bitOf(id), 0)

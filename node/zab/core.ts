@@ -188,7 +188,9 @@ export class Core {
     this.leave(reason)
   }
 
-  /** A leader with a quorum serves this member, so earlier failures say nothing any more. */
+  /**
+   * Called when a leader with a quorum serves this member. Earlier failures no longer count then.
+   */
   onServed(epoch: number): void {
     this.quorumWait.reset()
     this.failedLeaders.reset()

@@ -146,7 +146,10 @@ export class Election {
     })
   }
 
-  /** A member that stands back still votes only for histories that are as good as its own. */
+  /**
+   * This member's first vote. If it is passed over itself, the vote names no leader but keeps its
+   * history, so it still supports only histories that are as good.
+   */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
     return this.#candidates.isPassedOver(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote

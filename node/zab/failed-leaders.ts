@@ -44,19 +44,19 @@ export class FailedLeaders {
     return this.#ids.includes(id)
   }
 
-  /** `id` may be this member's own. */
+  /** Records that a member has failed to lead. `id` may be this member's own. */
   add(id: PeerId): void {
     if (this.#options.leaderTimeoutMs === 0) return
     this.#failures++
     this.#ids = [id, ...this.#ids.filter(each => each !== id)]
   }
 
-  /** The others have found no leader among themselves, so all members may stand again. */
+  /** Lets all members stand again, after the others have found no leader among themselves. */
   forgive(): void {
     this.#ids = []
   }
 
-  /** This member serves. */
+  /** Forgets all failures. Called when this member serves. */
   reset(): void {
     this.#ids = []
     this.#failures = 0

@@ -74,7 +74,7 @@ export interface DurableState {
 /** What the tree in memory holds. */
 export interface TreeFacts {
   readonly lastZxid: Zxid
-  /** See `DiskReport`. */
+  /** The zxid of the newest change that a client made (`DiskReport`). */
   readonly lastWrite: Zxid
   readonly lastWriteMs: number
   readonly znodes: number
@@ -95,7 +95,7 @@ export interface RecoveryOrder {
 }
 
 export interface HandOverRequest {
-  /** Undefined: any synchronised voter. */
+  /** The wanted successor. If undefined, any synchronised voter will do. */
   readonly to: PeerId | undefined
   /** Voters that succeed only if no other voter can. */
   readonly avoided?: readonly PeerId[]

@@ -14,7 +14,7 @@ import type { Core } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import { isQuorumOfAll, withoutOther } from './quorum.ts'
 
-/** The number of checks within the limit. */
+/** The leader's time limit is divided into this many checks. */
 const LIMIT_CHECKS = 8
 const DOUBT_CHECKS = LIMIT_CHECKS / 2
 /** The others are asked at every check. An answer counts for this many checks. */
@@ -84,7 +84,7 @@ export class LeaderWatch {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.watch, afterMs })
   }
 
-  /** The leader has a quorum, and this member's log is durable. */
+  /** Called when the leader has a quorum, and this member's log is durable. */
   onServed(): void {
     this.#isServed = true
     this.#durable = this.#core.history.last
@@ -147,13 +147,19 @@ export class LeaderWatch {
     return false
   }
 
-  /** The leader is alive and can be reached, so its links may just be recovering from an outage. */
+  /**
+   * Called when the leader proves to be alive and reachable. Its links may just be recovering from
+   * an outage.
+   */
   #onBack(): void {
     if (!this.#isBack) this.#outageChecks = this.#silentChecks
     this.#isBack = true
   }
 
-  /** An Apache leader that still pings keeps all of syncLimit. */
+  /**
+   * The number of silent checks after which the leader is given up. An Apache leader that still
+   * pings keeps all of syncLimit.
+   */
   get #limitChecks(): number {
     const { syncLimitTicks, tickTimeMs } = this.#core.options
     if (!this.#isUnstated || this.#quietChecks >= QUIET_CHECKS) return LIMIT_CHECKS

@@ -60,7 +60,9 @@ export class Leadership {
     return this.#phaseHalfTicks
   }
 
-  /** If a voter doesn't follow this leader, the voters that it waits for may be gone. */
+  /**
+   * Notes a voter that doesn't follow this leader, and checks whether a quorum is still possible.
+   */
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
     if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
@@ -170,7 +172,10 @@ export class Leadership {
     this.#core.leaveFailed(me, 'voters are missing, and others look for a leader')
   }
 
-  /** A voter that has elected another leader sends no votes, so it has to be asked. */
+  /**
+   * Asks the voters that haven't connected for their state. One that has elected another leader
+   * sends no votes by itself.
+   */
   #askAbsentVoters(): void {
     const { contacts, isLeaving, isReporting, me, members, voting } = this.#core
     if (this.#leader.isEstablished() || isLeaving || !isReporting) return

@@ -65,7 +65,7 @@ export interface PeerDescription {
   readonly delivered: Zxid
   readonly committedConfig: Membership
   readonly lastSeenConfig: Membership
-  /** See `Members`. */
+  /** Whether the voters have changed only according to another member's report (`Members`). */
   readonly hasUnprovenVoters: boolean
   /** The id of the ensemble that the data belongs to, or 0 if none is known. */
   readonly ensembleId: bigint
@@ -78,7 +78,9 @@ export interface PeerDescription {
    * do.
    */
   readonly split: string | undefined
-  /** See `OwnDisk`. */
+  /**
+   * Whether an administrator has chosen this disk, and no quorum has begun an epoch with it yet.
+   */
   readonly isChosen: boolean
   /** The voter that serves this observer in the leader's place. */
   readonly observerMaster: PeerId | undefined
@@ -91,7 +93,7 @@ export interface LearnerDescription {
   readonly id: PeerId
   readonly isObserver: boolean
   readonly isSynced: boolean
-  /** See `LearnerHandle`. */
+  /** Whether the learner's disk has space for more writes, as far as is known. */
   readonly hasSpace: boolean
   readonly acked: Zxid
 }

@@ -11,7 +11,10 @@ function termOf(selector: Labels): Json {
   return { labelSelector: { matchLabels: selector }, topologyKey: 'kubernetes.io/hostname' }
 }
 
-/** The user's own pod anti-affinity replaces a preference, but never a requirement. */
+/**
+ * The affinity of a pod. The user's own pod anti-affinity replaces our preference, but never our
+ * requirement.
+ */
 export function affinityOf(
   { separateNodes, affinity }: Placement,
   selector: Labels,

@@ -134,13 +134,18 @@ async function observeRestore(
   }
 }
 
-/** A service mesh may have added other containers to the pod. */
+/**
+ * The status of the restore's container. A service mesh may have added other containers to the pod.
+ */
 function restoreContainer(pod: LiveObject | undefined): Json | undefined {
   const all = listAt(pod, 'status', 'containerStatuses')
   return all.find(each => textAt(each, 'name') === RESTORE_CONTAINER)
 }
 
-/** An injected sidecar never ends, so the pod may still be running after the restore. */
+/**
+ * Whether the restore has succeeded. The pod may still be running then, because an injected sidecar
+ * never ends.
+ */
 function hasRestored(pod: LiveObject): boolean {
   const exitCode = numberAt(restoreContainer(pod), 'state', 'terminated', 'exitCode')
   return exitCode === 0 || textAt(pod, 'status', 'phase') === 'Succeeded'

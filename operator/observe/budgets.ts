@@ -1,11 +1,14 @@
-/** Kubernetes refuses to evict a pod that more than one PodDisruptionBudget selects. */
+/** Finds pods that more than one PodDisruptionBudget selects. Kubernetes refuses to evict those. */
 import { objectAt } from '../api/read.ts'
 import { selects } from '../api/selectors.ts'
 import { Label } from '../desired/labels.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { BudgetConflict } from '../ports/observed.ts'
 
-/** `budgets` are all budgets of the namespace. Undefined if every pod has at most one. */
+/**
+ * Returns the pods with several budgets, or undefined if there are none. `budgets` are all budgets
+ * of the namespace.
+ */
 export function budgetConflict(
   budgets: readonly LiveObject[],
   pods: readonly LiveObject[],

@@ -1,4 +1,7 @@
-/** Without DNS, a member that has restarted can't find the others, and they can't find it. */
+/**
+ * Detects failed name lookups. Without DNS, a member that has restarted can't find the others, and
+ * they can't find it.
+ */
 import type { ObservedPod } from '../ports/observed.ts'
 
 /** The resolver's answer if the name doesn't exist. Other errors mean that it got no answer. */

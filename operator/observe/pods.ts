@@ -52,7 +52,7 @@ export function readPod(
   }
 }
 
-/** Kubernetes fills in the priority from the pod's PriorityClass. */
+/** The pod's priority, which Kubernetes fills in from its PriorityClass. */
 export function priorityOf(pod: unknown): number {
   return numberAt(pod, 'spec', 'priority') ?? 0
 }

@@ -28,7 +28,10 @@ interface VolumeTie {
 const NODE_KEY = /(hostname|node|nodename|nodeid)$/i
 const ZONE_KEY = /zone$/i
 
-/** One tie for each claim. A claim that has no volume yet can get one anywhere. */
+/**
+ * Reads for each claim which nodes can mount its volume. A claim that has no volume yet can get one
+ * anywhere.
+ */
 export function observeVolumeTies(
   kube: KubeApi,
   claims: readonly LiveObject[],
@@ -44,7 +47,10 @@ export function observeVolumeTies(
   )
 }
 
-/** Old volumes have their zones in a label instead of a node affinity. */
+/**
+ * The node selector terms of a volume. Old volumes have their zones in a label instead of a node
+ * affinity.
+ */
 function termsOf(volume: LiveObject | undefined): readonly Json[] {
   const terms = listAt(volume, 'spec', 'nodeAffinity', 'required', 'nodeSelectorTerms')
   const zones = volume?.metadata.labels?.[ZONE_LABEL]
@@ -52,7 +58,10 @@ function termsOf(volume: LiveObject | undefined): readonly Json[] {
   return [{ matchExpressions: [{ key: ZONE_LABEL, operator: 'In', values: zones.split('__') }] }]
 }
 
-/** Lists only the nodes of the volume's place, because a cluster may have thousands. */
+/**
+ * Describes the volume if no ready node can mount it. Lists only the nodes of the volume's place,
+ * because a cluster may have thousands.
+ */
 async function findStranded(
   kube: KubeApi,
   claim: string,

@@ -121,8 +121,9 @@ function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus):
 }
 
 /**
- * A voter that is stopping counts already, because its place is about to become free. A voter that
- * is tied to a failed node or zone doesn't count, because room elsewhere wouldn't help it.
+ * The voters that need room on a node. A voter that is stopping counts already, because its place
+ * is about to become free. A voter that is tied to a failed node or zone doesn't count, because
+ * room elsewhere wouldn't help it.
  */
 function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   const set = voterSetOf(observed)

@@ -121,7 +121,7 @@ type Action =
       readonly claim: ClaimRef
       readonly annotations: Readonly<Record<string, string | null>>
     }
-  /** Null removes a label or an annotation. */
+  /** Changes an object's labels and annotations. Null removes one. */
   | {
       readonly step: 'label'
       readonly object: OwnObject

@@ -282,7 +282,7 @@ export function portFor(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
 }
 
-/** Without `adminPorts`, only the client ports are asked. */
+/** Queries every member. Without `adminPorts`, only the client ports are asked. */
 async function askAll(
   members: readonly MemberAddress[],
   tls: TlsOptions | undefined,

@@ -78,7 +78,10 @@ function nearestExisting(path: string): string {
   return exists ? path : nearestExisting(dirname(path))
 }
 
-/** Files of another user are left behind when a server has once been started as root. */
+/**
+ * Checks that the files in `folder` are accessible. A server that was once started as root leaves
+ * files that its usual user can't open.
+ */
 function checkFiles(folder: string, findings: Findings): void {
   const names = readdirSync(folder)
   const logs = names.filter(name => /^log\.[0-9a-f]+$/.test(name))

@@ -12,7 +12,10 @@ interface Holder {
   readonly isApache: boolean
 }
 
-/** The returned function gives undefined for a socket of the server with this data or zoo.cfg. */
+/**
+ * Returns a function that says who holds a listening socket. That gives undefined for the server
+ * with this data or zoo.cfg, which a start would replace.
+ */
 export async function portHolders(
   config: Config,
 ): Promise<(socket: ListeningSocket) => Holder | undefined> {
@@ -32,7 +35,10 @@ export async function portHolders(
   }
 }
 
-/** Only a process's own user may list its sockets. For others, the same user has to do as proof. */
+/**
+ * Whether the process may own the socket. Only a process's own user may list its sockets, so
+ * otherwise a matching user has to do as proof.
+ */
 function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
   try {
     const folder = `/proc/${pid}/fd`
@@ -44,7 +50,7 @@ function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
   }
 }
 
-/** Undefined if the process has just closed this file. */
+/** The target of a link in /proc. Undefined if the process has just closed that file. */
 function targetOf(link: string): string | undefined {
   try {
     return readlinkSync(link)

@@ -84,7 +84,10 @@ function overlap(a: HostPort, b: HostPort): boolean {
   return a.port === b.port && a.port !== 0 && shareAddress
 }
 
-/** Asks the kernel with a UDP socket, which gets in no server's way. */
+/**
+ * Whether the address belongs to another machine. The test binds a UDP socket, which disturbs no
+ * running server.
+ */
 function isForeign(address: string): Promise<boolean> {
   const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
   return new Promise<boolean>(resolve => {

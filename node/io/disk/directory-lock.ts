@@ -57,7 +57,7 @@ export async function lockHolderOf(path: string): Promise<number | undefined> {
   return name === undefined ? undefined : (await ownerOf(name))?.pid
 }
 
-/** Undefined if the directory does not exist. */
+/** The name of the directory's lock. Undefined if the directory does not exist. */
 function lockNameOf(path: string): string | undefined {
   const found = statSync(path, { bigint: true, throwIfNoEntry: false })
   return found && `\0zkcluster-${found.dev}-${found.ino}`

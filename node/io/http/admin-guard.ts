@@ -20,7 +20,7 @@ export interface Refusal {
 
 export interface AdminGuardOptions {
   readonly view: AdminView
-  /** See `callerAddress`. */
+  /** Whether the caller's address is taken from X-Forwarded-For (`callerAddress`). */
   readonly trustsForwardedFor: boolean
   /** Names by which browsers reach the member, besides those in server lines. */
   readonly hostNames?: readonly string[] | undefined

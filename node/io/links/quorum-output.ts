@@ -39,7 +39,7 @@ const OUTPUT_KEEP_BYTES: number = 1 << 20
 interface OutputOptions {
   /** If true, histories are compressed even on fast links. */
   readonly isAlwaysPacked: boolean
-  /** See `NetworkMemory`. */
+  /** The limit for data that the other member hasn't read yet (`NetworkMemory`). */
   readonly backlogBytes: () => number
 }
 

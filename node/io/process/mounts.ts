@@ -11,10 +11,10 @@ import { shownName } from '../../../lib/base/shown.ts'
 import { parseProperties } from '../../config/properties.ts'
 import { readText } from '../disk/text-file.ts'
 
-/** As long as systemd waits for a device. */
+/** How long a start waits for the mounts. It is as long as systemd waits for a device. */
 const WAIT_MS = 90_000
 const POLL_MS = 250
-/** The limit of Linux. */
+/** The most symbolic links that are followed in one path, as in Linux. */
 const LINKS_MAX = 40
 
 interface Mount {
@@ -37,7 +37,10 @@ export async function awaitMounts(args: readonly string[]): Promise<boolean> {
   return problem === undefined
 }
 
-/** Undefined if the disks of zoo.cfg and of the data are mounted. Tests pass another `root`. */
+/**
+ * Describes a disk of zoo.cfg or of the data that isn't mounted. Undefined if there is none. Tests
+ * pass another `root`.
+ */
 export function mountProblem(args: readonly string[], root: string = '/'): string | undefined {
   const absent = absentMounts(root)
   if (absent.length === 0) return undefined
@@ -89,7 +92,10 @@ function pointsIn(table: string): readonly string[] {
   )
 }
 
-/** The whole configuration can't be loaded yet, because it includes `myid` from the data disk. */
+/**
+ * The paths of zoo.cfg and of the data. They are read directly, because the whole configuration
+ * includes `myid` from the data disk.
+ */
 function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
   if (dataDir !== undefined) return [join(dataDir, 'version-2')]
   if (zooCfg === undefined) return []

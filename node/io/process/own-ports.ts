@@ -16,15 +16,16 @@ export interface OwnPorts {
   readonly configPath: string | undefined
   readonly plain: HostPort | undefined
   readonly secure: HostPort | undefined
-  /** Undefined if the AdminServer is disabled, or if its port is not known. */
+  /** The AdminServer's address. Undefined if it is disabled, or if its port is not known. */
   readonly admin?: HostPort | undefined
   /** Why this user could not load the whole configuration. */
   readonly denied?: string
 }
 
 /**
- * A monitoring user can often read zoo.cfg, but neither `myid` nor the JAAS file. The client ports
- * then come from zoo.cfg alone. Throws like `readMemberConfig` if that file leaves them open.
+ * Reads the ports of the local member. A monitoring user can often read zoo.cfg, but neither `myid`
+ * nor the JAAS file. The client ports then come from zoo.cfg alone. Throws like `readMemberConfig`
+ * if that file leaves them open.
  */
 export function ownPorts(
   args: readonly string[],

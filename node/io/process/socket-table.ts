@@ -18,7 +18,7 @@ export interface ListeningSocket {
   readonly inode: string
 }
 
-/** Undefined on systems other than Linux. */
+/** The listening TCP sockets of this machine. Undefined on systems other than Linux. */
 export function listeningSockets(): readonly ListeningSocket[] | undefined {
   const table = TABLES.map(file => readSystemFile(file)).join('')
   if (table === '') return undefined

@@ -80,7 +80,7 @@ export function openServer(config: Config, ports: Partial<ServerPorts> = {}): Pr
   })
 }
 
-/** The limit only keeps a broken test from hanging. */
+/** Waits until `isDone` returns true. The time limit only keeps a broken test from hanging. */
 export async function until(isDone: () => boolean): Promise<void> {
   const endMs = performance.now() + 30_000
   while (!isDone()) {

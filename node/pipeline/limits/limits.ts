@@ -81,7 +81,10 @@ export class Limits {
   readonly throttled: Map<Connection, ThrottledRequest> = new Map()
   /** Connections from which nothing more is taken for now. */
   readonly heldBack: Set<Connection> = new Set()
-  /** A throttled request may fit now. `release` looks at them only while this is set. */
+  /**
+   * Whether a throttled request may fit now. `release` looks at those requests only while this is
+   * set.
+   */
   mayTakeThrottled = false
   /**
    * The monotonic time until which writes are refused, because the log of this member or of its

@@ -36,7 +36,9 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
   return true
 }
 
-/** A turn ends, which may have removed the reason why these connections are held back. */
+/**
+ * Called at the end of a turn. Wakes those of the connections that need not be held back any more.
+ */
 export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
   for (const connection of connections) wakeIfAllowed(pipeline, connection)

@@ -126,7 +126,7 @@ export interface MemoryDecision<Client> {
   /** The unsent output that one connection may have. */
   readonly allowanceBytes: number
   readonly largeReads: 'served' | 'delayed' | 'stopped'
-  /** See `limits/read-ahead.ts`. */
+  /** Whether waiting connections may go on reading their sockets (`limits/read-ahead.ts`). */
   readonly mayReadAhead: boolean
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number

@@ -52,7 +52,10 @@ export class Whereabouts {
     this.#options = options
   }
 
-  /** A new leader knows nothing yet, and a snapshot may have removed sessions. */
+  /**
+   * Called when the role changes. Forgets ended sessions, and lets a learner report all of its own
+   * again, because a new leader knows nothing yet.
+   */
   onRole(isLearner: boolean, attached: Iterable<SessionId>): void {
     for (const [session, sighting] of this.#sightings) {
       if (!this.#options.isAlive(session)) this.#sightings.delete(session)
@@ -72,7 +75,10 @@ export class Whereabouts {
     this.#unreported?.add(session)
   }
 
-  /** `isServing`: this member has a leader, and its lease isn't overdue. */
+  /**
+   * Records how a session's connection has ended. `isServing` means that this member has a leader,
+   * and its lease isn't overdue.
+   */
   onClosed(
     session: SessionId,
     connection: OwnConnection,

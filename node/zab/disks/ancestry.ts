@@ -40,7 +40,7 @@ export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
 /** What a learner knows once it has read ANCESTRY. */
 export interface AncestryEvidence {
   readonly own: DiskReport
-  /** See `OwnDisk.hasNoRecord`. */
+  /** Whether the disk has no record of what it held before (`OwnDisk.hasNoRecord`). */
   readonly hasNoRecord: boolean
   readonly leaderId: bigint
   /** The leader's disk report, which version 0.1.0 doesn't send. */

@@ -76,7 +76,7 @@ export class OwnDisk {
     return this.#recovery?.epoch === this.#currentEpoch
   }
 
-  /** See `suspendRecovery`. */
+  /** Whether a recovery waits for a new decision of an administrator (`suspendRecovery`). */
   get isRecoverySuspended(): boolean {
     return this.#isRecoverySuspended && this.isChosen
   }

@@ -9,7 +9,7 @@ export interface Setup {
   readonly isReconfigEnabled: boolean
   readonly hasObserverMasters: boolean
   readonly hasOracle: boolean
-  /** See `ZabOptions`. */
+  /** The counter at which a leader ends its epoch (`ZabOptions`). */
   readonly lastCounter: number
   /** Bits of Feature. */
   readonly features: number
