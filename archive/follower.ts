@@ -105,7 +105,7 @@ export class ArchiveFollower {
   #replay: Replay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
-  /** Without a tip, the follower asks for the whole tree. */
+  /** Follows from `tip` on. Without a tip, the follower asks for the whole tree. */
   constructor(tip: Tip | undefined, events: FollowerEvents) {
     this.#tip = tip
     this.#events = events

@@ -43,7 +43,7 @@ export interface HistoryReader {
  * A source of past states. Its methods reject with ArchiveError, and never return partial results.
  */
 export interface History {
-  /** Without a scope, the state has the whole tree. */
+  /** Returns the state at the target. Without a scope, it has the whole tree. */
   stateAt(target: Target, scope?: Scope): Promise<PastState>
   end(): Promise<End>
   /**

@@ -33,7 +33,7 @@ export function digestOf({ digest }: Txn): bigint | undefined {
   return digest?.version === DIGEST_VERSION ? BigInt.asUintN(64, digest.treeDigest) : undefined
 }
 
-/** Collects the seams that can be checked. */
+/** Collects the changes of the epoch at which digests can reveal missing transactions. */
 export class SeamFinder {
   readonly seams: Seam[] = []
   #last: Zxid

@@ -132,7 +132,10 @@ function writtenMs({ listed }: Catalog, named: Named): number {
   return listed.get(keyOf(named))?.writtenMs ?? Number.POSITIVE_INFINITY
 }
 
-/** Returns the line of `own`, without the predecessors that it shares with another line. */
+/**
+ * Returns `own` and its related timelines, except for predecessors that another history also
+ * continues.
+ */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)
   const shared = new Set(others.flatMap(head => timelinesInLine(timelines, head)))

@@ -65,7 +65,7 @@ export async function* follow(
 }
 
 interface Found {
-  /** Undefined if the znode does not exist. */
+  /** The znode's content. Undefined if it does not exist. */
   readonly value: ZnodeData | undefined
   /** Set if the server has refused the watch, in which case the loop must poll. */
   readonly refusal?: unknown

@@ -18,7 +18,7 @@ export interface Children {
 
 /** The result of exists. */
 interface Found {
-  /** Undefined if there is no znode. */
+  /** The znode's Stat. Undefined if there is no znode. */
   readonly stat: Stat | undefined
 }
 
@@ -52,7 +52,7 @@ export const GET_CHILDREN: ReadMethod<Children> = {
   read: reader => ({ children: reader.strings() ?? [], stat: readStat(reader) }),
 }
 
-/** `path` is the path as the caller gave it. Throws ZkError if it is invalid. */
+/** Sends a read. `path` is the path as the caller gave it. Throws ZkError if it is invalid. */
 export function askRead<T extends Found>(
   driver: Driver,
   chroot: Chroot,

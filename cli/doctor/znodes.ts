@@ -33,7 +33,7 @@ const QUOTA_NEAR = 0.9
  */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
-/** Each check names only its worst znodes. */
+/** The most znodes that one check names. It picks the worst ones. */
 const NAMED_MAX = 5
 
 const SEQUENCE_REMEDY =

@@ -26,7 +26,10 @@ await runProgram(async terminal => {
   return replaceProcess(process.execPath, ['node', main, ...zooCfg])
 })
 
-/** As in Apache's script, a name without a folder is looked for in the configuration folder. */
+/**
+ * The arguments that name the configuration file. As in Apache's script, a name without a folder is
+ * looked for in the configuration folder.
+ */
 function configOf(folder: string | undefined, name: string | undefined): readonly string[] {
   if (name === undefined) return folder === undefined ? [] : [join(folder, 'zoo.cfg')]
   const inFolder = join(folder ?? confDirOf(environmentOf(process.env)), name)

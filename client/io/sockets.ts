@@ -33,7 +33,7 @@ export interface SocketHandler {
   readonly closed: (reason: string) => void
 }
 
-/** All sockets read into this array, because a stream allocates one for each read. */
+/** The buffer that all sockets read into. A stream would allocate one for each read. */
 const READ_BYTES = new Uint8Array(64 * 1024)
 
 export function openSocket(

@@ -7,7 +7,10 @@ export function hasDraft(): boolean {
   return drafts > 0
 }
 
-/** While `isChanged`, the user is asked before another view or another page replaces the input. */
+/**
+ * A hook that protects unsaved input. While `isChanged`, the user is asked before another view or
+ * another page replaces it.
+ */
 export function useDraft(isChanged: boolean): void {
   useLayoutEffect(() => {
     if (!isChanged) return undefined

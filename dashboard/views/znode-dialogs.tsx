@@ -85,7 +85,10 @@ export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.El
   )
 }
 
-/** For larger subtrees, only the number of znodes and the first level are shown. */
+/**
+ * The most znodes that are read for a preview. For larger subtrees, only their number and the first
+ * level are shown.
+ */
 const READ_MAX = 5000
 const SHOWN_MAX = 200
 

@@ -12,7 +12,10 @@ import { KerberosError, type SecurityContext } from './ports.ts'
  */
 export const TOKEN_MAX_BYTES: number = 64 << 10
 
-/** Both sides name their security layers in one byte, and their buffer size in three. */
+/**
+ * The size of the message in which a side names its security layers (one byte) and its buffer size
+ * (three).
+ */
 const LAYER_BYTES = 4
 const NO_LAYER = 1
 /** The security layer and buffer size that Apache offers. */

@@ -37,7 +37,7 @@ export interface SaslSide {
 /** Longer tokens are refused without being parsed. */
 const TOKEN_MAX_BYTES = 4096
 const NONCE_BYTES = 30
-/** Every nonce is used only once. */
+/** The nonce count is always 1, because every nonce is used only once. */
 const NONCE_COUNT = '00000001'
 
 /** An unpredictable value: 40 characters of base64. */

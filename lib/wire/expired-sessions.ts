@@ -3,7 +3,7 @@ import { type Answer, asList, asNumber, asText } from './admin-answers.ts'
 
 /** One expired session. A fact is null if no member has reported it. */
 export interface ExpiryRow {
-  /** By the wall clock of the member that expired the session. */
+  /** When the session expired, by the wall clock of the member that decided it. */
   readonly atMs: number
   readonly session: string
   readonly client: string | null
@@ -15,7 +15,10 @@ export interface ExpiryRow {
   readonly why: string
 }
 
-/** Each member knows the sessions that it expired while it led. The newest row comes first. */
+/**
+ * Merges the members' answers, newest row first. Each member knows only the sessions that it
+ * expired while it led.
+ */
 export function expiryRows(answers: readonly Answer[], filter: string): readonly ExpiryRow[] {
   const wanted = filter.trim().toLowerCase()
   const rows = answers.flatMap(answer => asList(answer['expiries'], rowOf))

@@ -9,7 +9,10 @@ import type { Findings } from './problems.ts'
 import type { SaslSections } from './sasl-users.ts'
 import type { RawSettings } from './settings.ts'
 
-/** A standalone member has no local sessions: Apache reads these keys in an ensemble only. */
+/**
+ * The settings for sessions. A standalone member has no local sessions, because Apache reads these
+ * keys only in an ensemble.
+ */
 export function buildSessions(
   { sessions, basic }: ParsedSettings,
   hasOthers: boolean,

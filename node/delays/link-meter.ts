@@ -2,7 +2,7 @@
 import type { LinkReport } from '../../lib/wire/delay-frame.ts'
 import { meanOf, Samples } from './samples.ts'
 
-/** All means cover this time. */
+/** The time over which all means are taken. */
 export const WINDOW_MS = 6000
 const DISTANCE_WINDOW_MS = 60_000
 /** The oldest of this many unanswered pings is forgotten. */

@@ -29,7 +29,7 @@ export const systemTimers: Timers = {
 
 let acceptedCount = 0
 
-/** A port has accepted a connection, so more may be waiting in its backlog. */
+/** Records that a port has accepted a connection, so more may be waiting in its backlog. */
 export function countNewConnection(): void {
   acceptedCount++
 }

@@ -86,7 +86,7 @@ class DialAttempt<Socket> {
   readonly #request: DialRequest<Socket>
   readonly #routes: readonly Route[]
   readonly #failures: Failure[] = []
-  /** Each function stops a timer, a lookup or a connection that is being opened. */
+  /** Functions that each stop a timer, a lookup or a connection that is being opened. */
   readonly #running = new Set<() => void>()
 
   constructor(options: DialerOptions, request: DialRequest<Socket>) {

@@ -19,7 +19,7 @@ export interface NetworkEvents {
   onConnectFailed(attempt: number, reason: string): void
   /** Packets that arrived together. */
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void
-  /** A complete snapshot has been received. */
+  /** Called when a complete snapshot has been received. */
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void
   /** Reports progress in a long transfer. `incoming` is the part of a snapshot that has arrived. */
   onProgress(link: LinkId, incoming?: Database): void

@@ -171,7 +171,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Set while a learner must not send before its leader has confirmed the session. */
   doubt: { isAsked: boolean } | undefined = undefined
   readonly output: Output<Connection>
-  /** Set by `drop`. */
+  /** Whether `drop` has been called. */
   isDropped = false
   /** The reason why its socket is gone, if it still waits for a last turn. */
   brokenBy: string | undefined = undefined

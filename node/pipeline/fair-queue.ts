@@ -236,7 +236,10 @@ export class FairQueue<T extends Client> {
     this.#sliceEndMs = nowMs + lengthMs
   }
 
-  /** While every round accepts a connection, slices and breaks last for several rounds. */
+  /**
+   * Runs at the end of each round of the event loop. While every round accepts a connection, slices
+   * and breaks last for several rounds.
+   */
   readonly #endRound = (): void => {
     this.#readFromMs = undefined
     const acceptedCount = this.#loop.acceptedCount()

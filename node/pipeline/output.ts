@@ -16,7 +16,10 @@ import { type Outputs, takenBytes } from './turn.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const PIECE_BYTES: number = 63 << 10
-/** Without TLS, pieces can be longer. A slow reader shows its progress only after each one. */
+/**
+ * The size of a piece of output without TLS, where it can be longer. A slow reader shows its
+ * progress only after each piece.
+ */
 const PLAIN_PIECE_BYTES: number = 256 << 10
 /** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
 export const STREAM_BYTES = 1024

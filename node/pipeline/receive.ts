@@ -111,7 +111,10 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
 
 /** The clock is read for one in this many cheap requests. A power of two. */
 export const REQUESTS_PER_CHECK = 16
-/** With this much output, requests are not cheap. */
+/**
+ * With more output than this, the member checks after every request whether the connection must
+ * yield.
+ */
 const MUCH_OUTPUT_BYTES: number = 64 << 10
 
 /** Whether the connection's next request is taken at once. If not, the connection waits. */

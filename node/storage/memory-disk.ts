@@ -156,7 +156,7 @@ export class MemoryDisk implements Disk {
 
   async makeDir(): Promise<void> {}
 
-  /** A directory exists as long as there is a file below it. */
+  /** Lists the subdirectories. One exists as long as there is a file below it. */
   async listDirs(dir: string): Promise<string[]> {
     const names = new Set<string>()
     for (const path of this.#entries.keys()) {

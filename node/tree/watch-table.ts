@@ -96,7 +96,7 @@ export class WatchTable {
   #watcherCount = 0
   #collections = 0
   #recursive = 0
-  /** Sums of `Holder.bytes`. */
+  /** The memory of all watches, and of those that are being removed (sums of `Holder.bytes`). */
   #allBytes = 0
   #leavingBytes = 0
 

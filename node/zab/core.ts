@@ -305,8 +305,8 @@ export class Core {
     const version = members.proposed?.version as Zxid | undefined
     if (version === undefined || version <= history.base || history.has(version)) return
     members.forgetProposal()
-    // The file must change too. Once the history has passed the version of the void configuration,
-    // a restart could not tell that it is void.
+    // Remove the proposed configuration from disk too. Once the history has passed its version, a
+    // restart could not tell that it was never committed.
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 

@@ -16,7 +16,9 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
   BackupHealthy: 'False',
 }
 
-/** This reason gets no event, because an election ends before an administrator could react. */
+/**
+ * The one reason that gets no event, because an election ends before an administrator could react.
+ */
 const SHORT = 'Electing'
 
 /**

@@ -54,8 +54,9 @@ export interface Controller extends StatusWriter {
 const REFRESH_MS = 600_000
 
 /**
- * After a change, the cluster is checked again at once; while waiting, every two seconds. A
- * settled cluster, or one that needs an administrator, may stay so for weeks.
+ * The pause before a cluster is checked again: very short after a change, and two seconds while
+ * waiting. It is long for a cluster that is settled or needs an administrator, which may stay so
+ * for weeks.
  */
 const AGAIN_MS = { change: 100, wait: 2000, rest: 20_000 } as const
 

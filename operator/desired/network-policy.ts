@@ -16,8 +16,8 @@ const OPERATOR_LABELS: Labels = {
 }
 
 /**
- * In Istio's ambient mode all connections between pods of the mesh arrive on one port, and the
- * kubelet's probes come from two fixed addresses:
+ * The port of Istio's tunnel. In its ambient mode all connections between pods of the mesh arrive
+ * on one port, and the kubelet's probes come from two fixed addresses:
  * https://istio.io/latest/docs/ambient/usage/networkpolicy
  */
 const TUNNEL_PORT = 15008

@@ -4,7 +4,7 @@ import { parseQuantity } from '../api/quantity.ts'
 import { listAt, objectAt } from '../api/read.ts'
 import type { Footprint } from '../ports/observed.ts'
 
-/** `pod` is a pod or the template of a set. */
+/** The resources that a pod, or the pod template of a StatefulSet, requests and is limited to. */
 export function readFootprint(pod: unknown): Footprint {
   const amounts = new Map<string, number>()
   const containers = ['initContainers', 'containers'].flatMap(key => listAt(pod, 'spec', key))

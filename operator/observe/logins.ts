@@ -10,7 +10,7 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedLogins } from '../ports/observed.ts'
 import { type Login, storedLogins } from './stored-logins.ts'
 
-/** `pod` is a pod or the template of a set. */
+/** The stage of switching to passwords that a pod, or the pod template of a StatefulSet, has. */
 export function readAuth(pod: unknown): AuthStage | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.auth)
   return AUTH_STAGES.find(each => each === said)

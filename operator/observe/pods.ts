@@ -76,7 +76,7 @@ function setOfOrphan(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('-')))
 }
 
-/** `pod` is a pod or the template of a set. */
+/** Reads the settings of a pod, or of the pod template of a StatefulSet. */
 export function readSetup(pod: unknown): PodSetup {
   const member = listAt(pod, 'spec', 'containers').find(each => textAt(each, 'name') === CONTAINER)
   const affinity = objectAt(pod, 'spec', 'affinity')

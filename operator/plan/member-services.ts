@@ -7,7 +7,10 @@ import { ofMember } from '../desired/services.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { applyOutdated, type Rule } from './world.ts'
 
-/** Each existing member has a Service, if the spec asks for it. Other Services are removed. */
+/**
+ * Gives each existing member a Service, if the spec asks for it, and removes the Services of other
+ * members.
+ */
 export const memberServices: Rule = ({ observed, desired }) => {
   const wanted = wantedServices(observed, desired)
   const step = applyOutdated(observed, wanted)

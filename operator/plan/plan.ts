@@ -160,7 +160,10 @@ const REPAIR: Rules = {
   migrate: always(whenPasswordKnown(migrate)),
 }
 
-/** After this phase no voter is starting or stopping, and the gate is open. */
+/**
+ * The rules that wait for the cluster to settle. After them, no voter is starting or stopping, and
+ * the gate is open.
+ */
 const SETTLE: Rules = {
   passwordNeeded: always(passwordNeeded),
   awaitDecision: always(awaitDecision),

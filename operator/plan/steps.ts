@@ -89,7 +89,7 @@ type Action =
       readonly growing?: readonly GrowingClaim[]
       readonly reason: RestartReason
     }
-  /** With `thenRestart`, the leader restarts even if it cannot hand over its leadership. */
+  /** Hands over the leadership. With `thenRestart`, the leader restarts even if that fails. */
   | {
       readonly step: 'passLead'
       readonly from: PodRef

@@ -96,7 +96,7 @@ export interface Unscheduled {
   readonly isNominated: boolean
   /** The scheduler may preempt pods whose priority is below this value. */
   readonly preemptsBelow: number
-  /** No ready node can mount its volume. */
+  /** Whether no ready node can mount the voter's volume. */
   readonly isStranded: boolean
 }
 
@@ -126,7 +126,7 @@ export interface ObservedPod extends PodSetup {
    * read.
    */
   readonly isNodeClosed: boolean | undefined
-  /** Its node is known not to be ready. */
+  /** Whether the pod's node is known not to be ready. */
   readonly isNodeDown?: boolean
   readonly priority?: number
   readonly unscheduled?: Unscheduled

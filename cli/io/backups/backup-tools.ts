@@ -134,7 +134,10 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   },
 }
 
-/** These replace the commands of the same names if a moment is given. They need no session. */
+/**
+ * The commands that read from backups. They replace the usual ones of the same names if a moment is
+ * given, and need no session.
+ */
 export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {
     usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw]`,

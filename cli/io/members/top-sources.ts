@@ -36,8 +36,9 @@ export interface TopSource {
 }
 
 /**
- * After the first search, a member that has `/live` reports the loads of all. Otherwise, and while
- * it lacks figures, each member is queried.
+ * Finds the members, and returns the source of their loads. After the first search, a member that
+ * has `/live` reports the loads of all. Otherwise, and while it lacks figures, each member is
+ * queried.
  */
 export async function serverSource(
   settings: Settings,

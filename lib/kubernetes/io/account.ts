@@ -154,7 +154,7 @@ class ProxyAgents {
     this.#proxyUrl = proxyUrl
   }
 
-  /** Undefined if there is no proxy. */
+  /** The agent that connects through the proxy. Undefined if there is no proxy. */
   async agentFor(options: RequestOptions): Promise<Agent | undefined> {
     if (this.#proxyUrl === undefined) return undefined
     const identity = identityOf(options)

@@ -6,7 +6,7 @@ import { BlockList, isIP } from 'node:net'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Undefined if the server is reached directly. */
+/** The proxy for this server. Undefined if it is reached directly. */
 export function proxyFor(server: URL, env: Environment): string | undefined {
   const isSecure = server.protocol === 'https:'
   const proxy = isSecure

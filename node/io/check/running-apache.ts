@@ -14,7 +14,7 @@ const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer|ZooKeep
 
 interface Apache {
   readonly pid: number
-  /** It was started with the zoo.cfg that is being checked. */
+  /** Whether the server was started with the zoo.cfg that is being checked. */
   readonly hasSameConfig: boolean
   /** Its system properties. */
   readonly flags: ReadonlyMap<string, string>

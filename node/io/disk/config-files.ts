@@ -26,7 +26,10 @@ import type { ConfigFiles } from '../../member/ports.ts'
 import { syncDir } from './sync-dir.ts'
 import { readText } from './text-file.ts'
 
-/** With reconfigEnabled=false, no file is ever written: the static configuration stays in force. */
+/**
+ * Stands in for the configuration files with reconfigEnabled=false. No file is ever written then,
+ * and the static configuration stays in force.
+ */
 const NO_CONFIG_FILES: ConfigFiles = {
   writeNext: () => Promise.resolve(),
   activate: () => Promise.resolve(),

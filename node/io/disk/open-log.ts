@@ -22,7 +22,9 @@ const ZEROS: Uint8Array = alignedZeros(256 << 10)
 const PADDED_WRITE_MAX_BYTES: number = 64 << 10
 
 const { O_CREAT, O_EXCL, O_RDWR } = fs.constants
-/** Some platforms lack O_DSYNC. There, each write is followed by fdatasync. */
+/**
+ * The flag for synchronous writes. On platforms that lack it, each write is followed by fdatasync.
+ */
 const O_DSYNC: number | undefined = fs.constants.O_DSYNC
 const O_DIRECT: number | undefined = fs.constants.O_DIRECT
 
@@ -62,7 +64,7 @@ export class OpenLog implements LogFile {
   #blocks: DirectBlocks | undefined
   /** The preallocated size of the file. */
   #size = 0
-  /** No write has reached beyond this offset. */
+  /** The highest offset that any write has reached. */
   #writtenTo = 0
   #running = 0
   #whenIdle: (() => void) | null = null

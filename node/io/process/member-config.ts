@@ -229,7 +229,7 @@ function reader(findings: Findings): ReadFile {
   }
 }
 
-/** Undefined if the file does not exist. */
+/** The content of a file, or undefined if it does not exist. */
 function readBytes(path: string): Uint8Array | undefined {
   try {
     const { size } = statSync(path)

@@ -11,7 +11,7 @@ import { ByteStream } from '../../tree/streams.ts'
  * stuck in one request.
  */
 export const READ_AHEAD_MAX_BYTES: number = 64 << 20
-/** As much as one read from a socket returns. */
+/** The size of a chunk, which is as much as one read from a socket returns. */
 const CHUNK_BYTES: number = 64 << 10
 
 export class ReadAhead {

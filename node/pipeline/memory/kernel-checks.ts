@@ -9,7 +9,10 @@ import type { Holding } from './holdings.ts'
  * After this time without progress, a socket counts as still. Checks are at least this far apart.
  */
 const STILL_MS = 500
-/** It takes two checks to see progress, and both have to come before the session expires. */
+/**
+ * The number of checks within a session timeout. It takes two to see progress, and both have to
+ * come before the session expires.
+ */
 const CHECKS_PER_TIMEOUT = 5
 /**
  * The share of the clients' memory from which still sockets are checked. It is half the share at

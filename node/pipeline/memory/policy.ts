@@ -20,9 +20,9 @@ export const STALLED_MS = 5000
  * the tree.
  */
 const STREAMED_PART: number = 1 / 4
-/** From this share on, large reads are delayed for a limited time. */
+/** From this share of the clients' memory on, large reads are delayed for a limited time. */
 const DELAYED_PART: number = 1 / 2
-/** From this share on, large reads wait until there is room. */
+/** From this share of the clients' memory on, large reads wait until there is room. */
 const STOPPED_PART: number = 3 / 4
 /**
  * Two thresholds, as shares of the clients' memory. When connections and watches reach the first,

@@ -53,7 +53,7 @@ export class TreeLimit {
     return isHeapFull ? Math.min(bytes, this.#heapLimitBytes) : bytes
   }
 
-  /** From this size on the tree is full. */
+  /** The size at which the tree counts as full. */
   get bytes(): number {
     return Math.min(this.ownBytes, this.ofOthers?.bytes ?? Number.POSITIVE_INFINITY)
   }

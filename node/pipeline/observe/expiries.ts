@@ -12,7 +12,10 @@ export interface Expiry {
   readonly timeoutMs: number
   /** The number of ephemeral znodes that were deleted with the session. */
   readonly ephemerals: number
-  /** These three are undefined if no member has reported the session's connection. */
+  /**
+   * The client's address. This field and the next two are undefined if no member has reported the
+   * session's connection.
+   */
   readonly client: string | undefined
   readonly identity: string | undefined
   readonly member: PeerId | undefined

@@ -1,7 +1,7 @@
 /**
- * The load by path, in bounded memory. A path that finds no slot counts for the deepest known znode
- * above it. So a million different paths still show their subtree, and a busy path has its own row:
- * it almost always comes before the slots are used up.
+ * Counts the load by path in a table of fixed size. A path that finds no free slot is counted for
+ * its nearest ancestor that has one. So a million different paths still show up as their subtree,
+ * and a busy path almost always gets a slot before they are used up.
  */
 import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'

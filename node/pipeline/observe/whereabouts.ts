@@ -69,7 +69,7 @@ export class Whereabouts {
     this.#stalledAtMs = this.#options.clock.monotonicMs()
   }
 
-  /** A client has connected to this member, or has logged in. */
+  /** Called when a client has connected to this member, or has logged in. */
   onChange(session: SessionId): void {
     this.#sightings.delete(session)
     this.#unreported?.add(session)
@@ -128,7 +128,7 @@ export class Whereabouts {
     return { ...open, member: me, cause: 'silent', reason: '' }
   }
 
-  /** For the answer to a ping. */
+  /** Takes the notes that the leader doesn't have yet, for the answer to a ping. */
   takeReport(): readonly ClientNote[] {
     const notes: ClientNote[] = []
     const nowMs = this.#options.clock.monotonicMs()
@@ -142,7 +142,10 @@ export class Whereabouts {
     return notes
   }
 
-  /** A member may report a connection long after its client has moved on to another member. */
+  /**
+   * Stores a sighting, unless another member has a newer connection. A member may report a
+   * connection long after its client has moved on.
+   */
   #keep(session: SessionId, sighting: Sighting): void {
     const known = this.#sightings.get(session)
     const isOther = known !== undefined && known.member !== sighting.member

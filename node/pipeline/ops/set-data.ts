@@ -11,7 +11,10 @@ import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
-/** In a request, the version is the expected one. In a transaction, it is the resulting one. */
+/**
+ * The operation setData. Its record has the expected version in a request, and the resulting one in
+ * a transaction.
+ */
 export const setData: WriteOperation<SetDataRecord, SetDataRecord> = {
   route: 'write',
   name: 'SETD',

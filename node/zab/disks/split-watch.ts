@@ -9,7 +9,7 @@ import type { Core } from '../core.ts'
 import { splitText } from './disk-text.ts'
 import { isForeign } from './ensemble-id.ts'
 
-/** These intervals are measured in half ticks. */
+/** This interval and the next two are measured in half ticks. */
 const ASK_EVERY = 4
 const FORGET_AFTER = 4 * ASK_EVERY
 const WARN_EVERY = 15 * ASK_EVERY
