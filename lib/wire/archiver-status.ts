@@ -64,7 +64,7 @@ function timeGauge(name: string, field: keyof Gauged, help: string): Gauge {
 export const BACKUP_GAUGES: readonly Gauge[] = [
   {
     name: 'zkcluster_backup_healthy',
-    help: '1 if transactions reach the store and the newest state can be restored.',
+    help: '1 if uploads are working and the latest backup can be restored.',
     read: ({ reason }) => (reason === 'Archiving' ? 1 : 0),
   },
   timeGauge(
@@ -80,5 +80,5 @@ export const BACKUP_GAUGES: readonly Gauge[] = [
     'lastVerificationTime',
     'When a test restore last verified a backup.',
   ),
-  timeGauge('last_gap', 'gapUntil', 'End of the gap before the present timeline.'),
+  timeGauge('last_gap', 'gapUntil', 'End of the most recent gap in the backups.'),
 ]

@@ -87,13 +87,13 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
 /** Our gauges about the delays between members. They have labels, and only ensembles have them. */
 export const DELAY_GAUGES = {
   zkcluster_slow_member:
-    '1 for each lasting problem that this member has found. The label `member` names the culprit, and `kind` is `cpu`, `network`, `link` or `quorumPort`. For a link, `peer` is its other end.',
+    '1 for each slow member or link that this member has detected. The label `member` names the slow member, and `kind` is `cpu`, `network`, `link` or `quorumPort`. For a link, `peer` names the other end.',
   zkcluster_round_trip_seconds:
-    'The mean round trip from this member to the member in the label `peer`, in the last six seconds.',
+    'The average round-trip time to the member in the label `peer`, over the last six seconds.',
   zkcluster_write_estimate_seconds:
     'How long a write would take if the voter in the label `member` were the leader.',
   zkcluster_process_delay_seconds:
-    "How late this member's timers are on average, which shows pauses and a lack of CPU.",
+    "The average delay of this member's timers. It rises when the process pauses or is short of CPU.",
 } as const
 
 export interface DelaySample {

@@ -8,8 +8,8 @@ export const OPERATOR_METRICS = {
   zkcluster_operator_reconciles_total: 'Reconciliations, by result.',
   zkcluster_operator_reconcile_seconds: 'Duration of a reconciliation.',
   zkcluster_operator_steps_total: 'Steps that the operator chose, by kind.',
-  zkcluster_operator_queue_depth: 'Clusters that wait for a reconciliation.',
-  zkcluster_operator_leading: '1 on the operator that holds the lease.',
+  zkcluster_operator_queue_depth: 'Number of clusters waiting to be reconciled.',
+  zkcluster_operator_leading: '1 on the active replica of the operator.',
   zkcluster_operator_last_reconcile_timestamp_seconds:
     'Time of the last reconciliation of a cluster.',
   zkcluster_condition: '1 if a condition of a cluster is True, else 0.',

@@ -86,9 +86,8 @@ class LeaderKeys {
    */
   timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
   /**
-   * Whether a leader hands over by itself when writes would be clearly faster under another voter,
-   * because its own links are slow or lossy, or its process keeps pausing. It never does while a
-   * voter runs Apache or a release before 0.5. Specific to zkcluster.
+   * Let a leader with a slow network, or whose process keeps pausing, hand over to a faster voter.
+   * This has no effect while a voter runs Apache or a release before 0.5. Specific to zkcluster.
    */
   autoHandOver: Key<boolean> = both('leader.autoHandOver', booleanValue(true))
   /**
