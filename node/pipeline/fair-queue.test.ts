@@ -100,6 +100,19 @@ for (const [count, costMs] of [
   })
 }
 
+test('clients that begin to flood do not overtake one that has asked for little all along', () => {
+  const loop = new Loop()
+  const light = loop.client('light', 0.015)
+  for (let i = 0; i < 10; i++) {
+    loop.waitOf(light)
+    loop.round()
+    loop.spentMs += 300
+  }
+  loop.addReaders(2000, 0.015)
+  loop.run(40)
+  assert.ok(loop.waitOf(light) <= SLICE_MS + 0.1)
+})
+
 test('a pause of the process does not cost the client that was running its rank', () => {
   const loop = new Loop()
   const light = loop.client('light', 0.015)

@@ -33,15 +33,17 @@ const BREAK_PER_FIRST_ROUND: number = 1 / 4
 /** Clients may use this much of a break, so that a reconnect storm doesn't hold them up. */
 const SERVED_PER_BREAK_MS = 1
 
-/** The time that a connection has used fades to about a third within this time. */
-const FADE_MS = 1000
-/** Sending is charged at a flat rate, because the kernel may run the receiver within that call. */
-const SEND_MS = 0.01
+/**
+ * A connection's usage fades to about a third within this time. If it were remembered for longer,
+ * clients that have just begun to flood would overtake one that has asked for little all along.
+ */
+const FADE_MS = 200
+/** System calls are charged at a flat rate, because the kernel may run the receiver within them. */
+const SYSTEM_CALLS_MS = 0.05
 /**
  * A turn is charged no more than its bytes can explain. The rest was a garbage collection or a
  * pause of the process, which must not cost a client its rank.
  */
-const CHARGED_MAX_MS = 0.1
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /**
  * The time that is charged in advance for each byte of waiting requests. Without it, a flood would
@@ -155,7 +157,7 @@ export class FairQueue<T extends Client> {
     this.#running = undefined
     if (!hasWorked) return
     const nowMs = this.#loop.monotonicMs()
-    usage.usedMs = usage.fadedMs(nowMs) + this.#costMs(client, nowMs) + SEND_MS
+    usage.usedMs = usage.fadedMs(nowMs) + this.#costMs(client, nowMs) + SYSTEM_CALLS_MS
     usage.usedAtMs = nowMs
     if (usage.crowdTurns > 0) usage.crowdTurns--
   }
@@ -180,7 +182,7 @@ export class FairQueue<T extends Client> {
 
   #costMs({ handledBytes }: T, nowMs: number): number {
     const bytes = Math.max(0, handledBytes - this.#beganBytes)
-    return Math.min(nowMs - this.#beganMs, CHARGED_MAX_MS + bytes * CHARGED_MAX_MS_PER_BYTE)
+    return Math.min(nowMs - this.#beganMs, bytes * CHARGED_MAX_MS_PER_BYTE)
   }
 
   #serveSlice(): void {

@@ -59,13 +59,16 @@ test('a round is short, however many clients flood, and all of them get their re
 
 test('slow reads take turns, and a short request overtakes them', () => {
   const { member, client, others } = timed(11, 10)
+  client.create('/long'.padEnd(40_000, 'g'))
+  member.finish()
+  member.loop.spentMs += 2000
   for (const other of others) for (let i = 0; i < 3; i++) list(other)
   while (counts(others).includes(0)) member.loop.endRound()
   const before = total(others)
   assert.ok(before <= 11, `${before} replies`)
   client.ping()
   member.loop.endRound()
-  assert.deepEqual([client.replies.length, total(others)], [1, before])
+  assert.deepEqual([client.replies.length, total(others)], [2, before])
   assertAnswered(member, others, 3)
 })
 
