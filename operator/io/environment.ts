@@ -8,7 +8,10 @@ export interface Environment {
   /** Namespaces to watch; `['']` means all. */
   readonly namespaces: readonly string[]
   readonly podName: string
-  /** The name of the Lease. Among the operators that share it in a namespace, only one acts. */
+  /**
+   * The name of the Lease. If several operators in a namespace use the same Lease, only one of them
+   * is active.
+   */
   readonly leaseName: string
   readonly leaseLabels: Labels
   readonly healthPort: number

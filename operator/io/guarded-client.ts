@@ -1,4 +1,7 @@
-/** Refuses pods as an admission webhook would, so that the operator handles both refusals alike. */
+/**
+ * A Kubernetes client that enforces `guardPods`. It rejects a forbidden pod with the same error as
+ * an admission webhook would, so that the operator can handle both cases alike.
+ */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
@@ -26,7 +29,8 @@ export class GuardedClient extends KubeClient {
 
   async #admit({ kind, metadata, spec }: Manifest): Promise<void> {
     const { template } = spec as { readonly template: { readonly spec: JsonObject } }
-    // The archiver and a restore mount claims. Members get theirs from the StatefulSet.
+    // Only the pods of the archiver and of a restore name their claims. Members get their claims
+    // from the StatefulSet's templates.
     const [pod, claims] =
       kind === 'StatefulSet' ? [template.spec, []] : withoutClaims(template.spec)
     const message = podViolation(pod) ?? (await this.#ownershipViolation(metadata, pod, claims))

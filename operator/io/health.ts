@@ -4,7 +4,10 @@ import { http } from '../../lib/base/io/builtin-http.ts'
 import type { Environment } from './environment.ts'
 import type { OperatorMetrics } from './metrics.ts'
 
-/** /healthz shows that the process responds, /readyz that it has reached the API server. */
+/**
+ * Serves the probes and the metrics. /healthz shows that the process responds, and /readyz shows
+ * that it has reached the API server.
+ */
 export async function serveHealth(
   environment: Environment,
   metrics: OperatorMetrics,

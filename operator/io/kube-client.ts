@@ -55,13 +55,15 @@ const PLURALS: Readonly<Record<string, string>> = {
   Event: 'events',
 }
 
-/** The query for an apply that takes over fields from other managers. */
+/** The query string for a server-side apply that takes over fields from other managers. */
 const FORCED = `fieldManager=${FIELD_MANAGER}&force=true`
 
 export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
-/** The API server ends a watch after this time. Until then a quiet one may send nothing. */
+/**
+ * The API server ends a watch after this time. Until then, it may send nothing if nothing changes.
+ */
 const WATCH_SECONDS = 300
-/** A watch that stays silent for this much longer counts as dead. */
+/** A watch that is still silent this long after it should have ended counts as dead. */
 const WATCH_GRACE_SECONDS = 30
 
 interface ClientTimeouts extends Timeouts {
@@ -88,7 +90,7 @@ export class KubeClient implements KubeApi {
     return { ...(found as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
   }
 
-  /** Whether the API server has this group. Every account is allowed to ask. */
+  /** Whether the API server has this API group. Every account is allowed to check that. */
   async hasApiGroup(name: string): Promise<boolean> {
     const { groups = [] } = (await this.#server.get('/apis')) as {
       groups?: readonly { readonly name: string }[]
@@ -144,7 +146,10 @@ export class KubeClient implements KubeApi {
     await this.#write(set, how, patch, 'application/json-patch+json')
   }
 
-  /** Sends `body`, which holds fields of `manifest`. */
+  /**
+   * Sends `body` as a patch for the object in `manifest`. If the API server finds it invalid, adds
+   * any invalid quantities in `manifest` to the error.
+   */
   async #write(manifest: Manifest, suffix: string, body: unknown, type: string): Promise<void> {
     try {
       await this.#call('PATCH', pathOf(keyOf(manifest)) + suffix, body, type)
@@ -180,7 +185,8 @@ export class KubeClient implements KubeApi {
       metadata: { name: pod.name, namespace: pod.namespace },
       deleteOptions: { preconditions: { ...only } },
     }
-    // Don't retry after a pause, because the observation behind this restart would then be too old.
+    // Don't retry after a pause, because the observation that justified the eviction would be
+    // outdated by then.
     await this.#server.call({
       method: 'POST',
       path: `${pathOf(pod)}/eviction`,
@@ -222,10 +228,12 @@ export class KubeClient implements KubeApi {
 
   /**
    * Calls back for every existing object and for every change. Resolves when the stream ends, and
-   * rejects with KubeError if the API server gives a reason. An empty `namespace` means all. It
-   * lists first, because a watch that includes existing objects needs etcd 3.5.
+   * rejects with KubeError if the API server gives a reason. An empty `namespace` means all. The
+   * existing objects come from a separate list request, because a watch that includes them needs
+   * etcd 3.5.
    *
-   * Returns the last resource version. Passed as `since`, it continues the stream without a list.
+   * Returns the last resource version. Pass it as `since` to continue the stream without listing
+   * again.
    */
   async watch(
     kind: Kind,

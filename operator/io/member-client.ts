@@ -1,4 +1,7 @@
-/** Talks to members: AdminServer, one four-letter word, and short sessions for reconfigurations. */
+/**
+ * Talks to members through the AdminServer, the four-letter word `conf`, and short sessions for
+ * reconfigurations.
+ */
 
 import { defined } from '../../lib/base/defined.ts'
 import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
@@ -40,8 +43,8 @@ interface MemberPorts {
 
 const TIMEOUT_MS = 2000
 /**
- * The time limit for all requests to a busy member together, because an observation expires after
- * ten seconds.
+ * The total time limit for all requests to a busy member. It is short because an observation
+ * expires after ten seconds.
  */
 const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
@@ -62,7 +65,7 @@ export class MemberClient implements EnsembleApi {
         this.#get(host, '/commands/zabstate', leftMs()),
         this.#get(host, '/commands/monitor', leftMs()),
       ])
-      // Ask this last, because the connection would be counted among the client connections.
+      // Send `conf` last, because `monitor` would otherwise count its connection as a client's.
       const conf = await askPlainWord(host, this.#ports.client, 'conf', leftMs())
       // Discard an incomplete answer, which would look like a configuration without some members.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
@@ -177,7 +180,7 @@ export function answerOf(
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
     ...failedLookupsOf(pod),
-    // The rest of the text is a command that only applies outside Kubernetes.
+    // Cut off the command that the member recommends, because it only applies outside Kubernetes.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,

@@ -32,7 +32,7 @@ export class OperatorMetrics {
   readonly leading: Gauge
   readonly lastReconcile: Gauge<'namespace' | 'cluster'>
   readonly condition: Gauge<'namespace' | 'cluster' | 'type'>
-  /** By namespace and cluster. */
+  /** The pools of each cluster, by `namespace/cluster`. */
   readonly #pools = new Map<string, readonly PoolCount[]>()
 
   readonly #backups = BACKUP_GAUGES.map(({ name, help, read }) => {

@@ -1,13 +1,16 @@
 /**
- * Node.js generates keys, and signs and reads certificates. It can't encode certificates, so node-forge does that, and
- * never gets a private key.
+ * Creates and reads X.509 certificates. Node.js generates the keys, and signs and parses the
+ * certificates. It can't encode a certificate, so node-forge does that part. node-forge never gets
+ * a private key.
  */
 import { createPrivateKey, generateKeyPair, randomBytes, sign, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { asn1 as asn1Types } from 'node-forge'
 import type { Certificate, CertificateRequest, KeyPair, Pki } from '../ports/pki.ts'
 
-/** The key sizes. A CA's key is in use for years, and a member's key for months. */
+/**
+ * The key sizes. A CA's key is longer, because it is used for years and a member's only for months.
+ */
 const KEY_BITS = { authority: 3072, member: 2048 } as const
 const DNS_NAME = 2
 const SHA256_WITH_RSA = '1.2.840.113549.1.1.11'

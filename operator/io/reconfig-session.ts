@@ -1,6 +1,6 @@
 /**
- * Reconfigures an ensemble in one short session. After the sync, the member shows the operator no
- * state older than the reconfiguration.
+ * Reconfigures an ensemble in one short session. The session ends with a sync, so that the member's
+ * later answers to the operator include the reconfiguration.
  */
 
 import type { ZkClient } from '../../client/client.ts'

@@ -1,4 +1,4 @@
-/** Keeps the znodes, ACLs and quotas of applications, in one short session. */
+/** Manages the znodes, ACLs and quotas of applications, using one short session. */
 
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
@@ -29,12 +29,15 @@ import {
 import { asSuperUser } from './reconfig-session.ts'
 
 const SESSION_MS = 10_000
-/** How long one pass may spend deleting, so that a large subtree doesn't delay a new password. */
+/**
+ * How long one call may spend deleting, so that a large subtree doesn't delay other work, such as
+ * applying a new password.
+ */
 const DELETE_MS = 10_000
 
 /**
- * The ACL of parents and quotas. It allows reading, because libraries read each parent of a path
- * that they create.
+ * The ACL of parent znodes and quotas. It allows reading, because client libraries read each parent
+ * of a path that they create.
  */
 const READ_ONLY: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.read }]
 
@@ -79,8 +82,8 @@ export class TreeClient implements TreeApi {
 }
 
 /**
- * The data that marks the folder of a tenant's quota, to distinguish it from that of a deleted
- * ZkNode.
+ * The value stored in the quota znode of a tenant. It distinguishes that quota from one that a
+ * deleted ZkNode has left behind.
  */
 const OF_TENANT = 'tenant'
 
@@ -110,7 +113,7 @@ async function setQuota(
 ): Promise<Usage | undefined> {
   const folder = QUOTA_PATH + path
   if (limits === undefined) {
-    // A quota that an administrator has set by hand has another ACL, and stays.
+    // Keep a quota that an administrator has set by hand, which we recognize by its different ACL.
     if (await hasAcl(zk, `${folder}/${LIMITS_NAME}`, READ_ONLY)) await zk.deleteQuota(path)
     return undefined
   }
@@ -120,8 +123,8 @@ async function setQuota(
 }
 
 /**
- * Sets a quota and protects it. No client may change its limits or usage, or add a quota below that
- * would hide it.
+ * Sets a quota and protects it with an ACL. Clients can then neither change its limits or usage,
+ * nor hide it by adding another quota further down.
  */
 async function reconcileQuota(
   zk: ZkClient,
@@ -137,7 +140,7 @@ async function reconcileQuota(
     const child = `${folder}/${name}`
     if (!isOwn || !both.includes(child)) await zk.delete(child, { recursive: true })
   }
-  // Members count the subtree when the second znode is created.
+  // Members measure the subtree's usage when the second of the two quota znodes is created.
   if (!isOwn) await zk.multi(both.map(each => op.create(each, text, { acl: READ_ONLY })))
   else if ((await zk.getData(limits)).text !== text) await zk.setData(limits, text)
 }

@@ -1,6 +1,6 @@
 /**
- * Watches turn changes in Kubernetes into names in the queue. The reconciliation then reads
- * the live state.
+ * Watches Kubernetes objects, and queues the name of each cluster that a change affects. The
+ * reconciliation then reads the current state itself.
  */
 import { setTimeout as pause } from 'node:timers/promises'
 import { Backoff } from '../../lib/base/backoff.ts'
@@ -16,7 +16,7 @@ import type { KubeClient } from './kube-client.ts'
 interface Source extends Kind {
   readonly selector: string
   readonly clusterOf?: (object: LiveObject) => string | undefined
-  /** The cluster whose applications need a pass. */
+  /** Returns the cluster whose ZkUsers and ZkNodes must be reconciled when the object changes. */
   readonly applicationsOf?: (object: LiveObject) => readonly [namespace: string, name: string]
 }
 
@@ -62,8 +62,9 @@ interface WatchOptions {
 }
 
 /**
- * Watches until `signal` is aborted. A stream that ends continues where it was. After a failure
- * it starts again with all existing objects, because its version may have expired.
+ * Watches until `signal` is aborted. A stream that ends normally is resumed where it stopped. After
+ * a failure, its resource version may have expired, so the watch starts again by listing all
+ * objects.
  */
 export async function watchAll(options: WatchOptions): Promise<void> {
   await Promise.all(

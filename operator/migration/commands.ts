@@ -10,8 +10,8 @@ import { oldPolicyName } from './desired.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**
- * Quotes a word for the shell, because other people may have written the name or annotation that it
- * comes from.
+ * Quotes a word for the shell. The word may come from a name or annotation that someone else wrote,
+ * so it can't be trusted.
  */
 function quoted(word: string | object): string {
   const text = typeof word === 'string' ? word : JSON.stringify(word)
@@ -27,8 +27,9 @@ export function patchCluster({ meta }: ZkCluster, spec: object): string {
 }
 
 /**
- * Builds a Helm command that first checks the release's chart. Labels don't reveal a subchart, and
- * the command would otherwise replace or delete the parent release.
+ * Builds a Helm command that runs only if the release's chart is ZooKeeper's. Labels don't reveal
+ * whether ZooKeeper is a subchart. If it is, an unchecked command would replace or delete the
+ * parent release.
  */
 function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
   const release = `-n ${quoted(namespace)} ${quoted(name)}`
@@ -38,8 +39,8 @@ function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: st
 const CHART = 'oci://registry-1.docker.io/bitnamicharts/zookeeper'
 
 /**
- * The patch removes the chart's `rollingUpdate: {}`, which Kubernetes refuses together with
- * OnDelete.
+ * A patch that switches a StatefulSet to OnDelete. It also removes the chart's `rollingUpdate: {}`,
+ * which Kubernetes rejects together with OnDelete.
  */
 export const ON_DELETE: object = { updateStrategy: { type: 'OnDelete', rollingUpdate: null } }
 
@@ -79,13 +80,17 @@ export function admitNewMembers(old: OldWorkload, { cluster, settings }: Desired
 }
 
 /**
- * Apache's followers try to reach a new leader five times, 100 ms apart by default. A freshly
- * restarted JVM with little CPU can take longer to open its port. The election then stalls for
- * `initLimit` ticks, and the clients' sessions can expire when the old leader is restarted.
+ * A flag that gives a new leader more time to start. Apache's followers try to reach a new leader
+ * five times, 100 ms apart by default. A freshly restarted JVM with little CPU can take longer to
+ * open its port. The election then stalls for `initLimit` ticks, and the clients' sessions can
+ * expire when the old leader is restarted.
  */
 const RETRY_FLAG = '-Dzookeeper.leaderConnectDelayDuringRetryMs=1000'
 
-/** The variable that sets this flag, unless the old members already use that variable. */
+/**
+ * Returns the environment variable that sets RETRY_FLAG, unless the old members already use that
+ * variable.
+ */
 function retryVariables({ variables }: OldWorkload): readonly { name: string; value: string }[] {
   const name = 'JDK_JAVA_OPTIONS'
   return variables.has(name) ? [] : [{ name, value: RETRY_FLAG }]
@@ -97,8 +102,8 @@ export function enableSettings(old: OldWorkload, pairs: readonly string[]): stri
 }
 
 /**
- * Builds the command that sets variables on the old members. Unlike `extraEnvVars` and `jvmFlags`,
- * it replaces none of the release's values.
+ * Builds the command that sets variables on the old members. Unlike setting the chart's
+ * `extraEnvVars` or `jvmFlags`, the command doesn't overwrite any values of the Helm release.
  */
 function setVariables(old: OldWorkload, pairs: readonly string[]): string {
   return kubectl(
@@ -161,8 +166,8 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
  */
 export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
   if (layout !== 'pravega') return release && helm(release, 'uninstall')
-  // Remove the finalizer, because the operator that owns it is stopped, and would delete the claims
-  // first.
+  // Remove the finalizer. Pravega's operator, which handles it, has been stopped, and if it ran it
+  // would delete the claims first.
   const metadata = { finalizers: null }
   const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
   return [

@@ -1,4 +1,4 @@
-/** The archiver, the Job of a restore, and ZkBackups. */
+/** Observes the archiver, the restore Job and the ZkBackups of a cluster. */
 
 import { defined } from '../../lib/base/defined.ts'
 import { hasReason } from '../../lib/kubernetes/errors.ts'
@@ -40,8 +40,8 @@ export async function observeBackupRequests(
 }
 
 /**
- * Observes the backups. `known` has the cluster's other objects. Its ServiceAccount for backups is
- * never deleted, so a cluster without that needs no further request.
+ * Observes the backups. `known` holds the cluster's other objects. The ServiceAccount for backups
+ * is never deleted, so if `known` lacks it, there is no need to look for an archiver or a restore.
  */
 export async function observeBackups(
   ports: Ports,
@@ -76,7 +76,7 @@ function createdMs({ metadata }: LiveObject): number {
   return parseTime(metadata.creationTimestamp) ?? 0
 }
 
-/** Returns why a pod isn't running. If it lacks a Secret, only an event says so. */
+/** Returns why a pod isn't running. Kubernetes reports a missing Secret only in an event. */
 async function notRunningReason(kube: KubeApi, pod: LiveObject): Promise<string | undefined> {
   const isPending = textAt(pod, 'status', 'phase') === 'Pending'
   return (
@@ -127,7 +127,7 @@ async function observeRestore(
     hasPod: pods.length > 0,
     isLingering: done !== undefined && textAt(done, 'status', 'phase') !== 'Succeeded',
     result: isComplete ? resultIn(textAt(container, 'state', 'terminated', 'message')) : undefined,
-    // Between two failures the container runs, and its pod is Ready.
+    // Between two failures, the container runs and its pod is Ready, so also check its last exit.
     problem:
       pod === undefined ? refusal : ((await notRunningReason(kube, pod)) ?? lastEndOf(container)),
     hasFailed: refusal !== undefined || (numberAt(container, 'restartCount') ?? 0) > 0,
@@ -151,7 +151,7 @@ function hasRestored(pod: LiveObject): boolean {
   return exitCode === 0 || textAt(pod, 'status', 'phase') === 'Succeeded'
 }
 
-/** Parses the report of `zk restore`, which is lost if the pod was deleted. */
+/** Parses the report of `zk restore`. The result is empty if the report was lost with its pod. */
 function resultIn(message: string | undefined): RestoreStatus {
   let report: Json
   try {

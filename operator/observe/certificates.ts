@@ -24,7 +24,7 @@ export async function observeCertificates(
 ): Promise<ObservedCertificates | undefined> {
   const [wanted, own] = [spec.tls?.members, names.managedTls(name)]
   const isWanted = wanted !== undefined && wanted.secretName === undefined
-  // On the way back to plaintext, pods still need the Secret.
+  // While the cluster is switching back to plaintext, its pods still need the Secret.
   const isMounted = setups.some(each => each.memberTls?.secretName === own)
   if (!isWanted && (!isMounted || wanted?.secretName === own)) return undefined
   const [authority, members] = await Promise.all(

@@ -1,4 +1,4 @@
-/** Claims of voters, and why a claim does not grow. */
+/** Reads the PersistentVolumeClaims of voters, and finds out why one doesn't grow. */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -59,9 +59,9 @@ export async function observeStorageClasses(
 const GROWS = ['FileSystemResizePending', 'Resizing'] as const
 
 /**
- * Finds out why claims don't grow. After some errors, such as a full storage pool, a driver may
- * keep trying. Kubernetes reports those only as events: the resizer about the claim, the kubelet
- * about the pod.
+ * Finds out why a claim doesn't grow. After some errors, such as a full storage pool, the storage
+ * driver may keep trying, and Kubernetes reports the error only in events. The resizer's events are
+ * about the claim, and the kubelet's are about the pod.
  */
 async function observeExpansion(
   kube: KubeApi,

@@ -2,8 +2,9 @@
 import { booleanAt, conditionOf, listAt, textAt } from '../api/read.ts'
 
 /**
- * Taints of programs that are about to drain a node. Autoscalers do not cordon. The taint of a
- * mere candidate (DeletionCandidateOfClusterAutoscaler) comes and goes, and does not count.
+ * Taints that programs put on a node before they drain it. Autoscalers use these instead of
+ * cordoning the node. DeletionCandidateOfClusterAutoscaler isn't listed, because it only marks a
+ * candidate and is often removed again.
  */
 const TAINTS: readonly string[] = [
   'ToBeDeletedByClusterAutoscaler',

@@ -4,24 +4,32 @@ import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 
 /**
- * A single restart isn't a loop, because a power failure or a brief lack of memory may have caused
- * it.
+ * How many restarts make a crash loop. One isn't enough, because a power failure or a brief lack of
+ * memory may have caused it.
  */
 const RESTARTS_MIN = 2
 
-/** A container that ran longer did not fail at startup. Kubelets reset their back-off then, too. */
+/**
+ * A container that ran longer than this didn't fail at startup. The kubelet resets its back-off
+ * after the same time.
+ */
 const SHORT_MS = 600_000
 
-/** A container that fails this soon after its start will fail again: one failure is enough. */
+/**
+ * A container that fails this soon after its start will fail again, so a single failure counts as a
+ * crash loop.
+ */
 const AT_START_MS = 30_000
 
 export function containerStatuses(pod: unknown): readonly Json[] {
   return ['initContainerStatuses', 'containerStatuses'].flatMap(key => listAt(pod, 'status', key))
 }
 
-/** When a container of this pod last ended, or undefined if none is in a crash loop. */
+/**
+ * Returns when a container that is in a crash loop last exited, or undefined if the pod has none.
+ */
 export function crashedMs(pod: unknown): number | undefined {
-  // The containers of a deleted pod end with any exit code.
+  // When a pod is deleted, its containers may exit with any code, which isn't a crash.
   if (textAt(pod, 'metadata', 'deletionTimestamp') !== undefined) return undefined
   const ends = containerStatuses(pod)
     .filter(isLooping)
@@ -30,8 +38,9 @@ export function crashedMs(pod: unknown): number | undefined {
 }
 
 /**
- * Whether a container is in a crash loop. Kubelets report a back-off from the second failure on,
- * but not while the container is running again.
+ * Whether a container is in a crash loop. The kubelet's CrashLoopBackOff isn't enough to tell,
+ * because it appears only from the second failure on, and disappears while the container runs
+ * again.
  */
 export function isLooping(status: unknown): boolean {
   if (textAt(status, 'state', 'waiting', 'reason') === 'CrashLoopBackOff') return true

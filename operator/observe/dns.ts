@@ -7,9 +7,11 @@ import type { ObservedPod } from '../ports/observed.ts'
 /** The resolver's answer if the name doesn't exist. Other errors mean that it got no answer. */
 const NO_SUCH_NAME = 'ENOTFOUND'
 
-/** Explains why members that don't serve can't reach the voters, if DNS is the cause. */
+/**
+ * Sets `problem` on each member that isn't serving and can't resolve the name of a running voter.
+ */
 export function withDnsProblems(pods: readonly ObservedPod[]): readonly ObservedPod[] {
-  // A pod without an address has no DNS record, which is no fault of DNS.
+  // Consider only running voters. A pod without an address has no DNS record even if DNS works.
   const running = pods.filter(pod => pod.isVoter && pod.answer !== undefined && !pod.isTerminating)
   return pods.map(pod => {
     if (pod.problem !== undefined || pod.answer?.isServing !== false) return pod

@@ -1,16 +1,16 @@
-/** Reads what a pod needs of a node and of a quota. */
+/** Reads what a pod requires from its node and from a ResourceQuota. */
 import { canonical } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { listAt, objectAt } from '../api/read.ts'
 import type { Footprint } from '../ports/observed.ts'
 
-/** The resources that a pod, or the pod template of a StatefulSet, requests and is limited to. */
+/** Reads the resource requests and limits of a pod, or of a StatefulSet's pod template. */
 export function readFootprint(pod: unknown): Footprint {
   const amounts = new Map<string, number>()
   const containers = ['initContainers', 'containers'].flatMap(key => listAt(pod, 'spec', key))
   for (const container of containers) {
     const limits = objectAt(container, 'resources', 'limits')
-    // Kubernetes takes a missing request from the limit.
+    // If a resource has a limit but no request, Kubernetes uses the limit as the request.
     const requests = { ...limits, ...objectAt(container, 'resources', 'requests') }
     for (const [kind, resources] of Object.entries({ requests, limits })) {
       for (const [resource, value] of Object.entries(resources)) {

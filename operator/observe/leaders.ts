@@ -1,6 +1,6 @@
 /**
- * Decides which leader the operator follows. Members that have forgotten a reconfiguration, or have
- * missed a recovery, can elect a leader of their own. So it is not enough that a member leads.
+ * Decides which leader's configuration the operator trusts. It can't trust every leader, because
+ * members that have forgotten a reconfiguration or missed a recovery can elect one of their own.
  */
 import {
   isSameMembership,
@@ -13,7 +13,10 @@ import type { ZkCluster } from '../api/objects.ts'
 import { isOldMember } from '../migration/desired.ts'
 import type { Observed, ObservedMember } from '../ports/observed.ts'
 
-/** Judges the leaders. `recorded` is the configuration that the operator last followed, if any. */
+/**
+ * Finds the committed configuration, and detects a split ensemble. `recorded` is the configuration
+ * that the operator last accepted, if any.
+ */
 export function judgeLeaders(
   cluster: ZkCluster,
   members: readonly ObservedMember[],
@@ -25,20 +28,21 @@ export function judgeLeaders(
       const config = membershipIn(answer?.membership)
       const isStray =
         config !== undefined &&
-        // Pods keep their configuration, so a later one comes from a reconfiguration or a recovery.
-        // Apache gives a forgotten one a later version too.
+        // Our pods never forget their configuration, so a higher version always comes from a
+        // reconfiguration or a recovery. An Apache server that has fallen back to an old
+        // configuration also gives it a higher version, so an old member's version proves nothing.
         (old !== undefined || config.version < lastVersion(cluster)) &&
         !isChosen(cluster, config, members, recorded)
       return { name, config, isStray, voters: config === undefined ? [] : voterIds(config) }
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
   const committed = chosen.length === 1 ? chosen[0]?.config : undefined
-  // Two leaders whose quorums overlap are only a change of leader, because one of them can't commit
-  // anything.
+  // If the quorums of two leaders overlap, one of them can't commit anything. That is only a change
+  // of leader, and doesn't count as a split.
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )
-  // Members may hear a leader that the operator does not reach.
+  // Members may have detected a second leader that the operator can't reach.
   const isHeard = members.some(({ answer }) => answer?.split !== undefined)
   return { committed, split: isSplit || isHeard ? leaders : undefined }
 }
@@ -53,10 +57,12 @@ export function isChosen(
   if (recorded === undefined) return true
   const own = votersOf(recorded).filter(voter => !isOldMember(meta, voter))
   const [before, now] = [voterIds(recorded), voterIds(config)]
-  // In Shadow, the old ensemble may change its members in any way.
+  // In the Shadow phase of a migration, the old ensemble may change its members in any way.
   if (own.length === 0 || before.join() === now.join()) return true
-  // The operator moves one vote, and records it before the next. The version of a reconfiguration
-  // is the zxid of a transaction. That of a configuration file is the start of an epoch.
+  // The operator changes one vote at a time, and records each change before it makes the next. So
+  // accept a reconfiguration whose quorums overlap with the recorded ones. A version that comes
+  // from a reconfiguration is a transaction's zxid, whereas one from a configuration file has a
+  // counter of 0.
   if (counterOf(config.version as Zxid) > 0 && !haveSeparateQuorums(before, now)) return true
   const following = own.filter(({ id }) => {
     const served = membershipIn(members.find(member => member.id === id)?.answer?.membership)

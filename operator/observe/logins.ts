@@ -1,4 +1,6 @@
-/** Reads how pods use `spec.auth`, and how far operator/applications has applied it. */
+/**
+ * Reads how pods use `spec.auth`, and how much of it the code in operator/applications has applied.
+ */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -10,7 +12,7 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedLogins } from '../ports/observed.ts'
 import { type Login, storedLogins } from './stored-logins.ts'
 
-/** The stage of switching to passwords that a pod, or the pod template of a StatefulSet, has. */
+/** Reads how far a pod, or a StatefulSet's pod template, has got in the switch to passwords. */
 export function readAuth(pod: unknown): AuthStage | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.auth)
   return AUTH_STAGES.find(each => each === said)

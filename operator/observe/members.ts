@@ -11,8 +11,8 @@ export function readFirstId(pod: unknown): number {
 }
 
 /**
- * Queries a member at its pod's address, so that no call waits for DNS. Another pod may have that
- * address by now, so a member with an unexpected id is ignored.
+ * Queries a member at its pod's IP address, so that no call waits for DNS. Another pod may have
+ * taken over that address, so an answer with an unexpected member id is ignored.
  */
 export async function askMember(
   { ensemble }: { readonly ensemble: EnsembleApi },

@@ -1,4 +1,4 @@
-/** Reads the whole state once, live. Nothing is cached between reconciliations. */
+/** Reads the current state of a cluster. Nothing is cached between reconciliations. */
 
 import type { Clock } from '../../lib/base/ports.ts'
 import { unless } from '../../lib/kubernetes/errors.ts'
@@ -48,7 +48,7 @@ interface ObservePorts {
   readonly pki: Pki
 }
 
-/** Kinds of which the operator only needs the hash. */
+/** The kinds for which the operator only needs the hash of the manifest that it last applied. */
 const APPLIED_KINDS = ['account', 'service', 'configMap', 'networkPolicy'] as const
 
 /**
@@ -137,7 +137,9 @@ export async function observe(
   return await withDisks(ports, await withUnscheduled(kube, migrating, pods, claims))
 }
 
-/** Asks the voters what their disks hold, if an administrator may have to decide between them. */
+/**
+ * Asks the voters what their disks hold, if an administrator may have to choose whose data to keep.
+ */
 async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promise<Observed> {
   const isInDoubt =
     observed.committed === undefined ||
@@ -185,8 +187,9 @@ function mapOf(objects: readonly LiveObject[], named: readonly string[]): LiveOb
 }
 
 /**
- * The zoo.cfg of the voters' template. While their StatefulSet is recreated, or a user has changed
- * its template, it is the newest one that a voter has. Any other choice would restart the voters.
+ * Returns the zoo.cfg that the voters' pod template uses. While the StatefulSet is being recreated,
+ * or after a user has edited its template, returns the newest zoo.cfg that a voter's pod uses. Any
+ * other choice would restart the voters.
  */
 function zooCfgOf(
   objects: readonly LiveObject[],
@@ -234,7 +237,8 @@ async function observePods(
     found.map(async ({ object, pod }, i) => {
       const answer = first[i]
       if (!pod.isVoter || answer === undefined || leader === undefined) return answer
-      // If this member was asked before the leader, writes may have arrived in between. Ask again.
+      // A member may seem to be behind only because it answered before the leader, and writes
+      // arrived in between. So ask it again.
       return isBehind(answer, leader) ? askMember(ports, object, pod.id) : answer
     }),
   )
@@ -257,7 +261,7 @@ async function observePods(
 
 interface Node {
   readonly isClosed: boolean
-  /** Why pods on this node may not run. */
+  /** Why the pods on this node might not be running. */
   readonly problem: string | undefined
   readonly address: string | undefined
   readonly zone: string | undefined

@@ -14,8 +14,8 @@ import { readAuth } from './logins.ts'
 import { readClientTls, readKerberos, readMemberTls } from './tls.ts'
 
 /**
- * Reads a pod, without the answers of its member and its node. Returns undefined if it belongs to
- * no known set.
+ * Reads a pod, except for the fields that come from its member or its node. Returns undefined if
+ * the pod belongs to no known StatefulSet.
  */
 export function readPod(
   object: LiveObject,
@@ -69,8 +69,8 @@ function isBeingRestored(pod: LiveObject): boolean {
 }
 
 /**
- * Derives the set from a pod's name, because pods have no owner while their StatefulSet is
- * recreated.
+ * Derives the StatefulSet's name from a pod's name. This is needed because pods have no owner while
+ * their StatefulSet is being recreated.
  */
 function setOfOrphan(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('-')))
@@ -118,7 +118,7 @@ const MESSAGE_MAX = 1000
 function containerProblem(status: Json): string | undefined {
   const waiting = objectAt(status, 'state', 'waiting')
   const ended = objectAt(status, 'state', 'terminated')
-  // An init container that has finished, for example that of a service mesh.
+  // Ignore an init container that has finished, such as that of a service mesh.
   if (numberAt(ended, 'exitCode') === 0) return undefined
   const reason = textAt(waiting, 'reason') ?? textAt(ended, 'reason')
   if (reason === undefined || reason === 'ContainerCreating' || reason === 'PodInitializing') {
@@ -132,7 +132,10 @@ function crashText(status: Json): string | undefined {
   return isLooping(status) ? lastEndOf(status) : undefined
 }
 
-/** Describes how a running container ended the last time. Returns undefined if it never has. */
+/**
+ * Describes the last exit of a container that has been restarted. Returns undefined if it was never
+ * restarted.
+ */
 export function lastEndOf(status: Json | undefined): string | undefined {
   const count = numberAt(status, 'restartCount') ?? 0
   if (status === undefined || count === 0) return undefined

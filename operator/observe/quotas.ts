@@ -1,6 +1,6 @@
 /**
- * Finds the pods that a ResourceQuota has no room for. Events aren't enough for that: after 25 of
- * them about a StatefulSet, Kubernetes records only one every five minutes.
+ * Finds the pods that a ResourceQuota has no room for. Events aren't a reliable source, because
+ * after 25 events about a StatefulSet, Kubernetes records only one every five minutes.
  */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -10,7 +10,10 @@ import { podName } from '../desired/names.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { readFootprint } from './footprint.ts'
 
-/** The refusals that the missing pods of a StatefulSet get, in the words of the API server. */
+/**
+ * Returns each missing pod of a StatefulSet that a quota rejects, with an error message in the API
+ * server's wording.
+ */
 export async function quotaRefusals(
   kube: KubeApi,
   set: LiveObject,
@@ -19,7 +22,8 @@ export async function quotaRefusals(
   const quotas = (await unless('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
   const [excess] = quotas.flatMap(quota => excessOf(quota, objectAt(set, 'spec', 'template')))
   if (excess === undefined) return []
-  // Pods are read after the quotas, which already count a pod that has just been created.
+  // Read the pods after the quotas. A quota already counts a pod that has just been created, and an
+  // older list of pods would show that pod as missing.
   const labels = objectAt(set, 'spec', 'selector', 'matchLabels')
   const selector = Object.keys(labels).map(key => `${key}=${textAt(labels, key)}`)
   const pods = await kube.list(KINDS.pod, namespace, selector.join())
@@ -29,8 +33,9 @@ export async function quotaRefusals(
 }
 
 /**
- * Describes the limits that one more pod would certainly exceed. A pod may need more than its
- * containers request, and a quota with scopes may not apply to it. Those cases are left to events.
+ * Describes the quota's limits that one more pod would certainly exceed. Uncertain cases are
+ * detected only through events: a pod may need more than its containers request, and a quota with
+ * scopes may not apply to the pod.
  */
 export function excessOf(quota: LiveObject, template: unknown): readonly string[] {
   const selectors = listAt(quota, 'spec', 'scopeSelector', 'matchExpressions')
@@ -43,7 +48,7 @@ export function excessOf(quota: LiveObject, template: unknown): readonly string[
     const needed = isCount ? 1 : (amounts.get(key) ?? amounts.get(`requests.${key}`) ?? 0)
     const [used, hard] = ['used', 'hard'].map(field => textAt(quota, 'status', field, key))
     const free = (parseQuantity(hard) ?? Number.POSITIVE_INFINITY) - (parseQuantity(used) ?? 0)
-    // Kubernetes counts in thousandths, and sums of such fractions aren't exact here.
+    // Round to thousandths, as Kubernetes does, because floating-point sums aren't exact.
     if (needed === 0 || Math.round((needed - free) * 1000) <= 0) return []
     return `${quota.metadata.name}, used: ${key}=${used}, limited: ${key}=${hard}`
   })

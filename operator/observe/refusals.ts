@@ -1,9 +1,10 @@
 /**
- * Problems that Kubernetes reports only as events, while it retries with growing pauses. Pods are
- * missing because the API server refuses them: a quota, Pod Security, an admission webhook, a
- * missing priority class. Claims get no volume because their class or snapshot does not exist.
- * Pods do not start on their node because their volume is attached to another one, or because IP
- * addresses have run out.
+ * Finds problems that Kubernetes reports only in events, while it retries with growing pauses:
+ * - The API server rejects a pod because of a quota, Pod Security, an admission webhook or a
+ *   missing PriorityClass.
+ * - A claim gets no volume because its StorageClass or snapshot doesn't exist.
+ * - A pod doesn't start because its volume is attached to another node, or because there are no IP
+ *   addresses left.
  */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
@@ -18,12 +19,12 @@ import { quotaRefusals } from './quotas.ts'
 const MESSAGE_MAX = 1000
 
 /**
- * `create Pod zk-0 in StatefulSet zk failed error: ...`, with an optional claim before the pod.
- * Newer versions of Kubernetes start with a capital letter.
+ * Matches events such as `create Pod zk-0 in StatefulSet zk failed error: ...`, which may name a
+ * claim before the pod. Newer versions of Kubernetes start the message with a capital letter.
  */
 const MESSAGE = /^[Cc]reate (Claim \S+ )?Pod (\S+) in StatefulSet \S+ (failed error: |success)/
 
-/** Returns the refusals by pod. Only the newest event about a pod counts. */
+/** Returns why each pod couldn't be created, by pod name. Only a pod's newest event counts. */
 export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, string> {
   const newest = new Map<string, { readonly atMs: number; readonly refusal: string | undefined }>()
   for (const event of events) {
@@ -32,12 +33,13 @@ export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, 
     if (match === null) continue
     const [all, claim, pod = '', outcome] = match
     const isRefusal = outcome !== 'success'
-    // A created claim says nothing about its pod.
+    // That a claim was created doesn't tell whether its pod was.
     if (!isRefusal && claim !== undefined) continue
     const refusal = isRefusal ? message.slice(all.length).slice(0, MESSAGE_MAX) : undefined
     const atMs = timeOf(event)
     const known = newest.get(pod)
-    // Timestamps have a resolution of one second. Within the same second, success counts.
+    // Timestamps have a resolution of one second. If a success and a failure have the same
+    // timestamp, the success wins.
     const isNewer = known === undefined || atMs > known.atMs
     if (isNewer || (atMs === known.atMs && !isRefusal)) newest.set(pod, { atMs, refusal })
   }
@@ -57,8 +59,8 @@ function timeOf(event: LiveObject): number {
 }
 
 /**
- * Reads an object's events. If the operator may not read them, there are none, and the cause stays
- * unknown.
+ * Reads an object's events. Returns an empty list if the operator may not read events, so the cause
+ * of a problem then stays unknown.
  */
 async function eventsAbout(
   kube: KubeApi,
@@ -68,7 +70,7 @@ async function eventsAbout(
   return (await unless('Forbidden', kube.eventsAbout(about))) ?? []
 }
 
-/** Refusals of pods, for StatefulSets that lack pods. */
+/** Returns why Kubernetes refuses to create the missing pods of these StatefulSets. */
 export async function observeRefusals(
   kube: KubeApi,
   sets: readonly LiveObject[],
@@ -79,8 +81,8 @@ export async function observeRefusals(
 }
 
 /**
- * Why claims have no volume and scheduled pods do not start: the newest warning
- * about each, by name.
+ * Finds out why claims have no volume, and why scheduled pods don't start. Returns the newest
+ * warning about each such object, by its name.
  */
 export async function observePending(
   kube: KubeApi,
@@ -107,8 +109,8 @@ export async function observePending(
 }
 
 /**
- * The newest event about these objects with this reason, or undefined if there was none since
- * `sinceMs`.
+ * Returns the message of the newest event about these objects that has this reason, or undefined if
+ * there was none since `sinceMs`.
  */
 export async function newestWarning(
   kube: KubeApi,
@@ -128,8 +130,8 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
 }
 
 /**
- * Adds the warnings to a pod, with its claim's problem first, because the scheduler's message about
- * a missing volume says less.
+ * Adds the warnings about a pod and its claims to the pod's `problem`. The claims come first,
+ * because their warnings say more than the scheduler's message about a missing volume.
  */
 export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
   const problems = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {

@@ -50,8 +50,8 @@ export function metaOf({ metadata }: LiveObject): ObjectMeta {
 }
 
 /**
- * Whether the pool of `spec.observers` differs from it, because it was scaled or edited. Fields
- * that the short form omits may have any value.
+ * Whether the pool that was created for `spec.observers` has been scaled or edited, so that it no
+ * longer matches. Fields that `spec.observers` omits may have any value.
  */
 export function isPoolEdited({ spec, ownerUid }: ZkObservers, cluster: ZkCluster): boolean {
   const wanted = cluster.spec.observers

@@ -1,6 +1,6 @@
 /**
- * The operator lists objects by its own label. An object with a needed name but without that label
- * only shows up when requested by name.
+ * Finds existing objects that have a name which the cluster needs. The operator lists objects by
+ * the cluster's label, so it sees an object without that label only if it requests it by name.
  */
 import { keyOf, type ObjectKey, shortKey } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
@@ -9,8 +9,8 @@ import type { Observed, ObservedObject } from '../ports/observed.ts'
 import { readObject } from './stateful-sets.ts'
 
 /**
- * Looks up the objects that the lists lacked. `needed` has the keys of all objects, and in a
- * settled cluster none is missing.
+ * Looks up by name each object in `needed` that the observation lacks. `needed` has the keys of all
+ * objects that the cluster needs, so a settled cluster causes no requests.
  */
 export async function observeSameNamed(
   kube: KubeApi,
@@ -22,7 +22,8 @@ export async function observeSameNamed(
   const found = await Promise.all(unseen.map(key => kube.get(key)))
   const sameNamed = new Map<string, ObservedObject>()
   for (const object of found) {
-    // Created since the lists were read, or by the StatefulSet.
+    // An object with the cluster's label is our own. It was created after the lists were read, or
+    // by the StatefulSet.
     if (object === undefined || object.metadata.labels?.[Label.cluster] === name) continue
     sameNamed.set(shortKey(keyOf(object)), readObject(object))
   }

@@ -1,13 +1,13 @@
-/** Sizes of volumes that the spec omits. */
+/** Fills in the volume sizes that the spec omits. */
 
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import type { ObservedClaim, ObservedStatefulSet } from '../ports/observed.ts'
 
 /**
- * Fills in the sizes. Existing volumes keep theirs. A volume never shrinks, so a default must not
- * make it grow. The size comes from the StatefulSet. While that is recreated, the smallest claim
- * counts.
+ * Fills in omitted sizes from the existing volumes, so that a default never makes a volume grow,
+ * which couldn't be undone. The size comes from the StatefulSet, or from the smallest claim while
+ * the StatefulSet is being recreated.
  */
 export function withSizes(
   cluster: ZkCluster,

@@ -35,7 +35,10 @@ export function readObject(object: LiveObject): ObservedObject {
   }
 }
 
-/** The labels that the object's annotation lists. A label that has been removed is empty. */
+/**
+ * Reads the labels whose keys the object's annotation lists. If such a label has been removed, its
+ * value is returned as ''.
+ */
 function readGivenLabels(object: LiveObject): { readonly givenLabels?: Labels } {
   const keys = annotationOf(object, Annotation.givenLabels)?.split(',')
   const valueOf = (key: string): string => textAt(object, 'metadata', 'labels', key) ?? ''
@@ -147,14 +150,16 @@ export function readClaim(
   return undefined
 }
 
-/** Fields of a claim that name its volume, or the data with which its volume begins. */
+/** The fields of a claim that name an existing volume, or a source of initial data. */
 const SOURCES = ['volumeName', 'dataSource', 'dataSourceRef'] as const
 
 /**
- * Returns where a claim's data comes from. Every claim that was created for a ZkCluster has the
- * role label of a voter. A claim without it, to which a user added the cluster label, comes from
- * elsewhere. Its data counts, so an empty disk beside it must not vote. It may get its volume only
- * when its pod has a node.
+ * Returns `adopted` if a claim's data comes from outside the cluster.
+ *
+ * Every claim that was created for a ZkCluster has a voter's role label. A claim that lacks this
+ * label comes from elsewhere, and a user has added the cluster's label to it. Its data must be
+ * kept, so members with empty disks must not vote next to it. Such a claim may stay unbound until
+ * its pod has a node, so it is enough that the claim names a source.
  */
 function originOf(object: LiveObject): string | undefined {
   if (object.metadata.labels?.[Label.role] !== undefined) return undefined
@@ -188,7 +193,9 @@ function restartedForOf(object: LiveObject): ObservedClaim['restartedFor'] {
   return size === undefined || podUid === undefined ? undefined : { size, podUid }
 }
 
-/** ConfigMaps of the templates that `kubectl rollout undo` can restore. */
+/**
+ * Returns the ConfigMaps of a revision's pod template, which `kubectl rollout undo` can restore.
+ */
 export function configMapsOfRevision(revision: LiveObject): readonly string[] {
   return readSetup(objectAt(revision, 'data', 'spec', 'template')).configMaps
 }

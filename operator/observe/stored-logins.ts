@@ -21,8 +21,8 @@ export interface Login {
 
 export interface Logins {
   /**
-   * The revision that members report. It is the time of the last change, so it keeps growing even
-   * in a new Secret.
+   * The revision that members report. It is the time of the last change, so it keeps increasing
+   * even if the Secret is recreated.
    */
   readonly revision: number
   readonly placeholder: string

@@ -83,8 +83,9 @@ export async function observeSecrets(
 }
 
 /**
- * Adds a missing Secret as the problem of a waiting pod, which Kubernetes reports only as an event.
- * Running pods have their own copy.
+ * If a pod is waiting for a missing Secret, adds that to its `problem`, because Kubernetes reports
+ * it only in an event. Running pods aren't affected, because they have their own copy of the
+ * Secret.
  */
 export function withSecrets(pod: ObservedPod, secrets: ReadonlyMap<string, unknown>): ObservedPod {
   const used = [pod.memberTls?.secretName, pod.clientTls?.secretName, pod.kerberos?.secretName]

@@ -1,7 +1,7 @@
 /**
- * Finds out which nodes a voter without a node could use. The scheduler's message doesn't tell: it
- * names only the first obstacle on each node, and it checks CPU and memory before volumes. So it
- * reports "Insufficient cpu" even if the voter's volume is in a zone that has been lost.
+ * Finds out which nodes an unscheduled voter could use. The scheduler's message isn't enough for
+ * that. It names only the first obstacle on each node, and it checks CPU and memory before volumes.
+ * So it reports "Insufficient cpu" even if the voter's volume is in a zone that has been lost.
  */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'

@@ -1,4 +1,7 @@
-/** Local and zonal volumes tie a voter to certain nodes. Reads those ties and explains them. */
+/**
+ * Local and zonal volumes tie a voter to certain nodes. This module finds out which nodes those
+ * are, and explains the problem if none of them is ready.
+ */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -24,7 +27,10 @@ interface VolumeTie {
   readonly stranded?: StrandedVolume | undefined
 }
 
-/** Storage drivers have labels of their own, such as `topology.topolvm.io/node`. */
+/**
+ * Patterns for the labels that name a node or a zone. Storage drivers have labels of their own,
+ * such as `topology.topolvm.io/node`.
+ */
 const NODE_KEY = /(hostname|node|nodename|nodeid)$/i
 const ZONE_KEY = /zone$/i
 
@@ -59,8 +65,8 @@ function termsOf(volume: LiveObject | undefined): readonly Json[] {
 }
 
 /**
- * Describes the volume if no ready node can mount it. Lists only the nodes of the volume's place,
- * because a cluster may have thousands.
+ * Describes the volume if no ready node can mount it. A Kubernetes cluster may have thousands of
+ * nodes, so this lists only those with the label that the volume requires, such as its zone.
  */
 async function findStranded(
   kube: KubeApi,
@@ -78,7 +84,10 @@ async function findStranded(
   return { claim, key: first.key, values, hasNodes: nodes.length > 0 }
 }
 
-/** The requirement of a term that names a node, or else a zone, or else any other label. */
+/**
+ * Picks the most specific requirement of a node selector term. One that names a node is preferred,
+ * then one that names a zone, then any other.
+ */
 function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefined {
   const all = listAt(term, 'matchExpressions')
     .filter(each => textAt(each, 'operator') === 'In')
@@ -92,8 +101,9 @@ function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefin
 }
 
 /**
- * The cause and the remedy, to follow the voter's name and a colon. Without a leader, the stranded
- * volume may hold writes that the others lack, so the text doesn't suggest deleting it.
+ * Explains why a voter's volume can't be mounted, and what to do. The caller puts the voter's name
+ * and a colon in front. If there is no leader, the volume may hold writes that the other members
+ * lack, so the text doesn't suggest deleting it.
  */
 export function strandedText(
   volume: StrandedVolume,

@@ -1,13 +1,14 @@
 /**
- * Finds invalid quantities, because Kubernetes names neither field nor value when it refuses one.
+ * Finds invalid resource quantities in a manifest. When Kubernetes rejects a quantity, its error
+ * names neither the field nor the value.
  */
 const VALID = /^[+-]?(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$/
 
-/** Fields that are quantities, and fields that hold them by name. */
+/** The fields in SINGLE are quantities. Those in NAMED map resource names to quantities. */
 const SINGLE: readonly string[] = ['sizeLimit', 'divisor']
 const NAMED: readonly string[] = ['requests', 'limits']
 
-/** A sentence for each invalid quantity, with its path. */
+/** Returns a message for each invalid quantity, which starts with the path of its field. */
 export function badQuantities(manifest: unknown): readonly string[] {
   const found: string[] = []
   const visit = (value: unknown, path: string, parent: string, key: string): void => {

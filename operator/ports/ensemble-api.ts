@@ -1,6 +1,6 @@
 /**
- * The operator's interface to the members: the answers of their admin commands, one conditional
- * reconfiguration, the hand-over of leadership, the shedding of clients, and the recovery.
+ * The operator's interface to the members of an ensemble. Through it, the operator queries their
+ * state, reconfigures them, hands over leadership, closes client connections and starts recoveries.
  */
 
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
@@ -37,9 +37,15 @@ export interface MemberLoad {
   readonly busiestClientPercent: number
   /** Connections whose sessions own ephemeral znodes. */
   readonly ephemeralOwners: number
-  /** The share of the requests that came from those connections. Reported from 0.4.0 on. */
+  /**
+   * The share of the requests that came from connections whose sessions own ephemeral znodes.
+   * Reported from 0.4.0 on.
+   */
   readonly ownerRequestPercent?: number | undefined
-  /** The recent peak of the time that it ran or waited for a core. Reported from 0.4.0 on. */
+  /**
+   * The recent peak of the share of time in which the member was running or waiting for a CPU core.
+   * Reported from 0.4.0 on.
+   */
   readonly cpuPressurePercent?: number | undefined
   /** 99th percentile of the time to flush the transaction log. */
   readonly flushMs: number
@@ -57,12 +63,13 @@ export interface MemberAnswer {
   readonly zxid: Zxid
   readonly version: string
   /**
-   * Server lines and `version=` of the committed configuration; undefined while it does not serve.
+   * The `server.N=` and `version=` lines of the committed configuration. Undefined while the member
+   * isn't serving clients.
    */
   readonly membership: string | undefined
   /**
-   * Version of the newest configuration that it has seen. During a reconfiguration, that is above
-   * the committed one. It is undefined if the member doesn't report it.
+   * The version of the newest configuration that the member has seen. During a reconfiguration, it
+   * is higher than the committed version. Undefined if the member doesn't report it.
    */
   readonly lastSeenConfig: bigint | undefined
   readonly leader: LeaderAnswer | undefined
@@ -71,32 +78,43 @@ export interface MemberAnswer {
   readonly readLatencyMs: number | undefined
   /** The member's load, which it reports from 0.3.0 on. */
   readonly load?: MemberLoad | undefined
-  /** A hash of the reloadable settings that the member has in force. */
+  /** A hash of the reloadable settings that the member is currently using. */
   readonly settings: string | undefined
   /** The revision of the member's JAAS file, if the file has one. */
   readonly loginRevision?: number | undefined
-  /** Fingerprints of its certificate for other members, then of its CAs. Reported from 0.4.0 on. */
+  /**
+   * The fingerprint of the certificate that the member presents to other members, followed by the
+   * fingerprints of its CAs. Reported from 0.4.0 on.
+   */
   readonly certificates?: readonly string[] | undefined
-  /** Absent if the member's version ignores the subtrees of users. */
+  /** True if the member can confine users to their subtrees. Absent if its version can't. */
   readonly confinesUsers?: boolean
   /**
-   * True if the member limits the memory of clients, which distinguishes release 0.2.0 from its
-   * development build.
+   * True if the member limits the memory that clients can use. The operator uses this to tell
+   * release 0.2.0 from its development build.
    */
   readonly hasClientBudget?: boolean
   /** The member's disk space, if it reports that. */
   readonly space: DiskSpace | undefined
-  /** Why the member stays out of the ensemble, if its disk holds another history. */
+  /**
+   * Why the member refuses to join the ensemble, if the transaction history on its disk differs
+   * from the ensemble's.
+   */
   readonly refusal: string | undefined
   /** Describes a second ensemble that the member has detected. */
   readonly split?: string | undefined
-  /** Folders with data that it has set aside. */
+  /** The folders into which the member has moved data that it no longer uses. */
   readonly setAside: readonly string[]
-  /** What the member refuses for lack of memory. */
+  /** Describes what the member currently rejects because it is short of memory. */
   readonly memoryProblem?: string | undefined
-  /** The members and links that it has found to be slow. Reported from 0.5.0 on. */
+  /**
+   * The members and network links that this member has found to be slow. Reported from 0.5.0 on.
+   */
   readonly slow?: readonly DelayFinding[]
-  /** The error code for each member's name that it couldn't resolve. Reported from 0.5.0 on. */
+  /**
+   * The host names of other members that this member couldn't resolve, each with its error code.
+   * Reported from 0.5.0 on.
+   */
   readonly failedLookups?: Readonly<Record<string, string>>
   /** Reported only by a member that started during a migration. */
   readonly shadow?: ShadowAnswer | undefined
@@ -104,14 +122,14 @@ export interface MemberAnswer {
 
 /** What a new member has seen of the old ensemble since its process started. */
 export interface ShadowAnswer {
-  /** Members that have opened a connection to it. */
+  /** The members that have opened a connection to the new member. */
   readonly calledBy: readonly PeerId[]
   readonly hasComparedDigests: boolean
   readonly digestMismatches: number
   readonly treeBytes: number
 }
 
-/** What the disk of a member holds. It also answers without a quorum. */
+/** Describes the data on a member's disk. A member reports this even without a quorum. */
 export interface DiskAnswer {
   readonly id: PeerId
   readonly znodes: number
@@ -121,11 +139,17 @@ export interface DiskAnswer {
   readonly ensembleId: string
   /** The epoch of the last recovery that the disk knows of, or 0 if there was none. */
   readonly epochRecovered: number
-  /** The voters of its configuration. */
+  /** The voters in the member's configuration. */
   readonly voters: readonly PeerId[]
-  /** True if the member waits for an administrator to choose between histories. */
+  /**
+   * True if the members' transaction histories conflict, and this member is waiting for an
+   * administrator to choose one.
+   */
   readonly isConflict: boolean
-  /** A token for this state, which a recovery must present. Older members don't send one. */
+  /**
+   * A token that identifies the reported state. A request to recover must include it. Older members
+   * don't send one.
+   */
   readonly token?: string | undefined
 }
 
@@ -135,10 +159,13 @@ export interface Credentials {
 }
 
 export interface Reconfiguration {
-  /** The server lines of the joining members, such as `server.4=...`. */
+  /** The configuration lines of the joining members, such as `server.4=...`. */
   readonly joining: readonly string[]
   readonly leaving: readonly PeerId[]
-  /** The version that the change was decided on. The leader refuses it for any other version. */
+  /**
+   * The configuration version on which the change is based. The leader rejects the change if its
+   * own version differs.
+   */
   readonly ifVersion: bigint
 }
 
@@ -153,7 +180,10 @@ export interface EnsembleApi {
    * in time.
    */
   describeArchiver(host: string): Promise<ArchiverStatus | undefined>
-  /** Asks the archiver for a full copy, once for each name. Returns the refusal, if any. */
+  /**
+   * Asks the archiver for a full copy of the data. Repeating a request with the same `name` doesn't
+   * make another copy. Returns an error message if the request fails.
+   */
   requestCopy(host: string, token: string, name: string): Promise<string | undefined>
   /**
    * Asks a member for its state. It never rejects, and returns undefined if there is no answer in
@@ -162,13 +192,14 @@ export interface EnsembleApi {
    */
   describe(host: string, isReady?: boolean): Promise<MemberAnswer | undefined>
   /**
-   * Asks what a member's disk holds. It never rejects, and returns undefined if there is no answer
-   * or the member is too old to recover.
+   * Asks a member what its disk holds. Never rejects. Returns undefined if there is no answer, or
+   * if the member's version doesn't support recovery.
    */
   describeDisk(host: string): Promise<DiskAnswer | undefined>
   /**
-   * Makes the history at `host` the chosen one. With `voters`, all other members become observers.
-   * The member refuses if `token` is no longer that of its disk. Returns the refusal, if any.
+   * Recovers the ensemble from the data of the member at `host`. If `voters` is given, all other
+   * members become observers. The member refuses if `token` no longer matches the state of its
+   * disk. Returns an error message if the request fails.
    */
   recover(
     host: string,
@@ -177,15 +208,18 @@ export interface EnsembleApi {
     token: string | undefined,
   ): Promise<string | undefined>
   /**
-   * Sends a reconfiguration. Rejects if the outcome is unknown, which the next reconciliation then
-   * finds out.
+   * Sends a reconfiguration. Rejects if the outcome is unknown. In that case, the next
+   * reconciliation finds out whether the change was applied.
    */
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome>
   /**
-   * Asks the leader at `host` to hand over to `to`, or to any follower. Returns the
-   * refusal, if any.
+   * Asks the leader at `host` to hand over leadership to the member `to`, or to any follower if
+   * `to` is undefined. Returns an error message if the request fails.
    */
   handOver(host: string, as: Credentials, to: PeerId | undefined): Promise<string | undefined>
-  /** Closes this share of the client connections. Returns their number, or the refusal. */
+  /**
+   * Asks a member to close the share of its client connections that `request` specifies. Returns
+   * the number of closed connections, or an error message.
+   */
   shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string>
 }

@@ -23,14 +23,14 @@ export interface Precondition {
 }
 
 export interface RemoveOptions {
-  /** Keep the objects that it owns, for example the pods of a StatefulSet. */
+  /** If true, the objects that the deleted object owns are kept, such as a StatefulSet's pods. */
   readonly orphan?: boolean
 }
 
 export interface EventRecord {
   readonly about: ObjectRef
   readonly type: 'Normal' | 'Warning'
-  /** One word for programs. */
+  /** A single machine-readable word. */
   readonly reason: string
   readonly message: string
 }
@@ -48,12 +48,12 @@ export interface KubeApi {
    * Lists objects. `selector` is a label selector such as `a=b,c=d`, and an empty one selects all.
    */
   list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]>
-  /** Server-side apply with the operator's field manager. It wins conflicts. */
+  /** Performs a server-side apply with the operator's field manager, and overrides conflicts. */
   apply(manifest: Manifest): Promise<void>
   /**
-   * Applies present values of fields that the operator gives up, with a second field manager.
-   * Without it, the API server would remove them once the manifest omits them. Rejects with a
-   * conflict if they have changed.
+   * Preserves fields that the operator is about to stop managing, by applying their current values
+   * with a second field manager. Otherwise the API server would remove those fields once the
+   * operator's manifest omits them. Rejects with a conflict if the values have changed.
    */
   keep(manifest: Manifest): Promise<void>
   /**
@@ -61,19 +61,23 @@ export interface KubeApi {
    * if the object has changed.
    */
   applyStatus(manifest: Manifest): Promise<void>
-  /** Merge patch. It fails if the object has another uid or version. */
+  /** Sends a merge patch. Fails if the object's uid or resource version differs from `only`. */
   patch(key: ObjectKey, patch: JsonObject, only: Precondition): Promise<void>
   /**
-   * Gives an existing StatefulSet exactly the pod template of `set`, whichever clients own its
-   * fields. Rejects with a conflict if the StatefulSet has another `resourceVersion`.
+   * Replaces the whole pod template of an existing StatefulSet with that of `set`, even if other
+   * clients own some of its fields. Rejects with a conflict if the StatefulSet has a different
+   * `resourceVersion`.
    */
   replaceTemplate(set: Manifest, resourceVersion: string): Promise<void>
   remove(key: ObjectKey, only: Precondition, options?: RemoveOptions): Promise<void>
-  /** Deletes a pod as a drain does: rejects with BudgetError if its budget is used up. */
+  /**
+   * Evicts a pod, as a node drain does. Rejects with BudgetError if the pod's PodDisruptionBudget
+   * allows no more disruptions.
+   */
   evict(pod: ObjectKey, only: Precondition): Promise<void>
   /** Records an event. It never rejects, because a lost event must not fail a reconciliation. */
   record(event: EventRecord): Promise<void>
-  /** Events about exactly this object. Kubernetes keeps them for an hour. */
+  /** Lists the events about exactly this object. Kubernetes keeps events for an hour. */
   eventsAbout(about: ObjectRef): Promise<readonly LiveObject[]>
 }
 

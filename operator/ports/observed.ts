@@ -1,4 +1,7 @@
-/** One observation: a cluster in Kubernetes, and the answers of its members. */
+/**
+ * The types of an observation, which is a snapshot of a cluster's Kubernetes objects and of its
+ * members' answers.
+ */
 
 import type { OldEnsemble } from '../../client/migration/old-ensemble.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
@@ -16,8 +19,8 @@ import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
 import type { Certificate } from './pki.ts'
 
 /**
- * An object that the operator applies, and of which it only needs to know whether it is up to
- * date.
+ * An object that the operator applies. The operator only needs enough of it to tell whether it is
+ * up to date.
  */
 export interface ObservedObject {
   readonly apiVersion: string
@@ -26,7 +29,7 @@ export interface ObservedObject {
   readonly uid: string
   /** Hash of the manifest that was last applied. */
   readonly applied: string | undefined
-  /** Whether its spec was edited since then, or undefined if that is unknown. */
+  /** Whether the spec was edited after the operator last applied it. Undefined if unknown. */
   readonly isEdited: boolean | undefined
   /** The number of changes to its spec, or undefined if its kind has no such counter. */
   readonly generation: number | undefined
@@ -38,19 +41,19 @@ export interface ObservedObject {
   readonly controller: string | undefined
   /** True if its labels say that the operator created it. */
   readonly isManaged: boolean
-  /** The labels that a Secret has from `spec.labels`. */
+  /** For a Secret, the labels that came from the ZkCluster's `spec.labels`. */
   readonly givenLabels?: Labels
 }
 
-/** What a pod needs of a node and of a quota. */
+/** What a pod requires from its node and from a ResourceQuota. */
 export interface Footprint {
-  /** The sums over its containers, with keys such as `requests.cpu`. */
+  /** Requests and limits, summed over the pod's containers, with keys such as `requests.cpu`. */
   readonly amounts: ReadonlyMap<string, number>
   /** A fingerprint that is equal for pods with the same node selector and affinity. */
   readonly nodeChoice: string
 }
 
-/** What a pod was created with, or what the template of a set gives to new pods. */
+/** The settings that a pod was created with, or that a StatefulSet's template gives to new pods. */
 export interface PodSetup {
   /** Image of the member. */
   readonly image: string | undefined
@@ -60,7 +63,7 @@ export interface PodSetup {
   readonly restartAsked: string | undefined
   readonly footprint?: Footprint
   readonly affinity?: JsonObject | undefined
-  /** ConfigMaps that it mounts. */
+  /** The ConfigMaps that the pod mounts. */
   readonly configMaps: readonly string[]
   /** How the pod uses TLS between members, or undefined for plaintext. */
   readonly memberTls: MemberTls | undefined
@@ -74,14 +77,17 @@ export interface PodSetup {
 
 export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly replicas: number
-  /** The revision of new pods; undefined while the controller has not seen the last change. */
+  /**
+   * The revision that new pods get. Undefined until the StatefulSet controller has seen the last
+   * change.
+   */
   readonly revision: string | undefined
   /** Requested size by volume, from the claim templates. */
   readonly claimSizes: ReadonlyMap<string, string>
   /** The StorageClass and annotations of each volume, from the claim templates. */
   readonly claimSettings: ReadonlyMap<string, ClaimSettings>
   readonly isMarkedInitialized: boolean
-  /** When the operator last made the set's controller retry to create pods. */
+  /** When the operator last made the StatefulSet controller try again to create missing pods. */
   readonly retriedAtMs: number | undefined
   /** Id of the first member, for pools of observers. */
   readonly firstId: number | undefined
@@ -90,9 +96,12 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
 
 /** What is known about a voter for which the scheduler has found no node. */
 export interface Unscheduled {
-  /** The nodes of observers and of the archiver that would accept the voter if they had room. */
+  /**
+   * Among the nodes that run observers or the archiver, those that would accept the voter if they
+   * had room.
+   */
   readonly usableNodes: ReadonlySet<string>
-  /** The scheduler is preempting other pods for it. */
+  /** True if the scheduler is preempting other pods to make room for the voter. */
   readonly isNominated: boolean
   /** The scheduler may preempt pods whose priority is below this value. */
   readonly preemptsBelow: number
@@ -103,7 +112,7 @@ export interface Unscheduled {
 /** Pods that more than one PodDisruptionBudget selects. */
 export interface BudgetConflict {
   readonly pods: readonly string[]
-  /** The names of those budgets, except for the operator's. */
+  /** The names of the budgets that select these pods, except for the operator's own. */
   readonly foreignBudgets: readonly string[]
 }
 
@@ -122,7 +131,7 @@ export interface ObservedPod extends PodSetup {
   readonly address: string | undefined
   readonly node: string | undefined
   /**
-   * Whether its node accepts no new pods or will soon be drained. Undefined if the node couldn't be
+   * Whether the pod's node is cordoned or about to be drained. Undefined if the node couldn't be
    * read.
    */
   readonly isNodeClosed: boolean | undefined
@@ -133,17 +142,19 @@ export interface ObservedPod extends PodSetup {
   /** The zone of its node, or undefined if the node has none or couldn't be read. */
   readonly zone?: string | undefined
   /**
-   * Address of its node for clients outside Kubernetes, or undefined if the node couldn't be read.
+   * The address at which clients outside Kubernetes can reach the pod's node. Undefined if the node
+   * couldn't be read.
    */
   readonly nodeAddress: string | undefined
-  /** Uid of the Secret from which it got the operator's password digest. */
+  /** The uid of the Secret from which the pod got the digest of the operator's password. */
   readonly credentialsUid: string | undefined
   /** Why the pod isn't running, as Kubernetes reports it. Undefined if it is running. */
   readonly problem: string | undefined
-  /** When one of its containers last ended, or undefined if none is in a crash loop. */
+  /** When a container that is in a crash loop last exited. Undefined if there is no crash loop. */
   readonly crashedMs?: number | undefined
   /**
-   * True while a backup tool is filling the pod's volumes, which it wouldn't do for a replacement.
+   * True while a backup tool is restoring the pod's volumes. If the pod were replaced, the tool
+   * wouldn't restore the volumes of the new pod.
    */
   readonly isBeingRestored?: boolean
   /** True if the pod tells the cluster autoscaler which of its local volumes may be lost. */
@@ -151,14 +162,14 @@ export interface ObservedPod extends PodSetup {
   /** The member's answer, or undefined if it doesn't answer. */
   readonly answer: MemberAnswer | undefined
   /**
-   * What the disk holds. Only voters are asked, and only without a leader, in a split, or while a
-   * member stays out.
+   * What the member's disk holds. The operator asks only voters, and only if there is no leader,
+   * the ensemble has split, or a member refuses to join.
    */
   readonly disk?: DiskAnswer | undefined
   readonly old?: undefined
 }
 
-/** A member of the old ensemble of a migration. It is ready if it serves sessions. */
+/** A member of the ensemble that a migration replaces. It counts as ready if it serves clients. */
 export interface OldMember
   extends Pick<ObservedPod, 'name' | 'id' | 'isReady' | 'address' | 'problem' | 'answer'> {
   readonly old: OldRef
@@ -189,11 +200,13 @@ export interface ObservedClaim extends ClaimSettings {
    */
   readonly hasUidLabel?: boolean
   /**
-   * The uid of the cluster that restored the claim from a snapshot, or undefined if it started
+   * The uid of the cluster that restored the claim from a snapshot. Undefined if the claim started
    * empty.
    */
   readonly restored: string | undefined
-  /** The name of that snapshot, or an identifier of `spec.restore`. */
+  /**
+   * The name of the snapshot that the claim was restored from, or an identifier of `spec.restore`.
+   */
   readonly restoredFrom: string | undefined
   readonly isDeleting: boolean
   /** Since when the volume has been larger than its file system, or undefined if it isn't. */
@@ -202,7 +215,7 @@ export interface ObservedClaim extends ClaimSettings {
   readonly growthError: string | undefined
   /** The size that the operator last requested, and when. */
   readonly askedFor: { readonly size: string; readonly atMs: number | undefined } | undefined
-  /** The size for which a pod was restarted, and the uid of that pod. */
+  /** The volume size for which the operator last restarted a pod, and the uid of that pod. */
   readonly restartedFor: { readonly size: string; readonly podUid: string } | undefined
 }
 
@@ -226,7 +239,7 @@ export interface ObservedArchiver {
   readonly address: string | undefined
   /** The archiver's status, or undefined if it doesn't answer. */
   readonly answer: ArchiverStatus | undefined
-  /** Why it does not run, as Kubernetes reports it. */
+  /** Why the archiver isn't running, as Kubernetes reports it. */
   readonly problem: string | undefined
 }
 
@@ -253,7 +266,7 @@ export interface ObservedBackups {
 export interface ObservedLogins {
   /** True if the Secret belongs to something else. */
   readonly isForeign: boolean
-  /** Hash of the `spec.auth` whose passwords and ACLs were last in force. */
+  /** A hash of the last `spec.auth` whose passwords and ACLs took effect. */
   readonly applied: string | undefined
   readonly problem: string | undefined
   readonly userNames: readonly string[]
@@ -273,32 +286,35 @@ export interface CertificateSecret extends ObservedObject {
   readonly certificate: Certificate | undefined
   /** The CAs in `ca.crt`. */
   readonly trusted: readonly Certificate[]
-  /** The one of those CAs that has signed the certificate. */
+  /** The CA in `trusted` that signed `certificate`. */
   readonly issuer: Certificate | undefined
   readonly domain: string | undefined
   readonly rotatedAt: string | undefined
   readonly changedMs: number
 }
 
-/** The Secrets of managed TLS. One that doesn't exist is undefined. */
+/** The two Secrets of operator-managed TLS. A field is undefined if its Secret doesn't exist. */
 export interface ObservedCertificates {
   readonly authority: CertificateSecret | undefined
   readonly members: CertificateSecret | undefined
 }
 
 export interface ObservedMigration {
-  /** True once the record is stored, so that members may have started next to the old ones. */
+  /**
+   * True once the migration's record has been stored. From then on, new members may be running next
+   * to the old ones.
+   */
   readonly hasBegun: boolean
   readonly record: MigrationRecord
   readonly old: OldEnsemble
   /**
-   * What runs the old members. It is `unknown` if they have the names of pods, but no StatefulSet
-   * could be read.
+   * What runs the old members. The value is `unknown` if their host names look like those of pods,
+   * but no StatefulSet could be read.
    */
   readonly workload: OldWorkload | 'unknown' | 'machines'
   /** The old members that the configuration lists. */
   readonly members: readonly OldMember[]
-  /** The server lines that are known even without a leader, or '' if there are none. */
+  /** The `server.N=` lines that are known even without a leader, or '' if there are none. */
   readonly knownList: string
 }
 
@@ -306,20 +322,24 @@ export interface ObservedMigration {
 export interface ObservedPredecessor {
   /** Keys of zoo.cfg that its variables `ZOO_CFG_*` set. */
   readonly configKeys: readonly string[]
-  /** Pinot's `-Djute.maxbuffer=…`. Without it, members could not read its largest znodes. */
+  /**
+   * The `-Djute.maxbuffer=…` flag of Pinot's ZooKeeper. Without the same limit, the new members
+   * couldn't read Pinot's largest znodes.
+   */
   readonly maxBufferFlag: string | undefined
-  /** The user of its servers. */
+  /** The id of the user that the StatefulSet's servers run as. */
   readonly user: number
   /** A claim whose volume ignores `fsGroup`, if one is known. */
   readonly claimWithFixedOwner: string | undefined
 }
 
-/** The leader of one side of a split. */
+/** The leader of one part of an ensemble that has split. */
 export interface SplitLeader {
   readonly name: string
   readonly voters: readonly PeerId[]
   /**
-   * True if the committed voters didn't choose this leader, so that the operator doesn't follow it.
+   * True if the voters of the committed configuration didn't choose this leader. The operator
+   * ignores the configuration of such a leader.
    */
   readonly isStray: boolean
 }
@@ -337,13 +357,16 @@ export interface Observed {
   readonly certificates?: ObservedCertificates | undefined
   /** The objects that the operator applies, including StatefulSets, by `Kind/name`. */
   readonly objects: ReadonlyMap<string, ObservedObject>
-  /** Objects with a needed name but without the cluster's label, by `Kind/name`. */
+  /**
+   * Objects that have a name which the cluster needs, but lack the cluster's label. The key is
+   * `Kind/name`.
+   */
   readonly sameNamed: ReadonlyMap<string, ObservedObject>
   readonly sets: ReadonlyMap<string, ObservedStatefulSet>
   readonly services: ReadonlyMap<string, ObservedService>
   /** The pods, sorted by set and then by ordinal. */
   readonly pods: readonly ObservedPod[]
-  /** Why Kubernetes refuses to create missing pods, by name. */
+  /** Why Kubernetes refuses to create each missing pod, by pod name. */
   readonly refusedPods: ReadonlyMap<string, string>
   readonly budgetConflict?: BudgetConflict | undefined
   /** Claims of voters, by ordinal. */
@@ -358,7 +381,7 @@ export interface Observed {
   readonly keptConfigMaps: ReadonlySet<string> | undefined
   /** Uid of the Secret with the operator's password, or undefined if this cluster has none. */
   readonly credentialsUid: string | undefined
-  /** The present start list in the ConfigMap. */
+  /** The list of servers that members start with, as the ConfigMap currently has it. */
   readonly startList: string | undefined
   readonly firstStartUntil: number | undefined
   /** Uids of the claims that the ConfigMap lists as inherited. */
@@ -366,10 +389,14 @@ export interface Observed {
   /** zoo.cfg in the ConfigMap that new voters mount. */
   readonly zooCfg?: string | undefined
   /**
-   * The configuration that the leader has committed; undefined unless exactly one leader counts.
+   * The configuration that the leader has committed. Undefined unless there is exactly one leader,
+   * not counting stray ones (see `SplitLeader.isStray`).
    */
   readonly committed: Membership | undefined
-  /** Absent unless two leaders can both commit, a stray one serves, or a member reports a split. */
+  /**
+   * The leaders of a split ensemble. Present only if two leaders can both commit writes, a stray
+   * leader serves clients, or a member reports a split.
+   */
   readonly split?: readonly SplitLeader[] | undefined
 }
 

@@ -2,7 +2,7 @@
 
 export interface Certificate {
   readonly pem: string
-  /** SHA-256, in the form in which members report it. */
+  /** The SHA-256 fingerprint, in the format in which members report it. */
   readonly fingerprint: string
   readonly fromMs: number
   readonly untilMs: number
@@ -26,6 +26,9 @@ export interface Pki {
   hasKey(certificate: Certificate, key: string): boolean
   isIssuedBy(certificate: Certificate, authority: Certificate): boolean
   createAuthority(request: CertificateRequest): Promise<KeyPair>
-  /** A new key with a certificate for both ends of a connection. `host` may be a wildcard. */
+  /**
+   * Issues a new key and a certificate that is valid for both servers and clients. `host` may be a
+   * wildcard.
+   */
   issue(request: CertificateRequest, host: string, authority: KeyPair): Promise<KeyPair>
 }

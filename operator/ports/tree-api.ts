@@ -38,18 +38,18 @@ export interface TreeSession {
   /** Creates the znode if necessary, and gives it this ACL. */
   ensure(path: string, acl: readonly Grant[]): Promise<void>
   /**
-   * Sets a quota and returns its usage. Without limits, it removes a quota that the operator has
-   * set.
+   * Sets a quota and returns its usage. If `limits` is undefined, removes the quota instead,
+   * provided that the operator set it.
    */
   setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
-   * Like `setQuota`, for the top of a tenant. It creates that znode, and never removes a ZkNode's
-   * quota.
+   * Like `setQuota`, but for the top znode of a tenant. Creates that znode if necessary, and never
+   * removes the quota of a ZkNode.
    */
   setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
-   * Deletes a subtree and its quotas, and the empty parents that the operator has created below
-   * `tenantPaths`. Returns false if a part is left for the next call.
+   * Deletes a subtree and its quotas. Also deletes empty parents that the operator has created
+   * below `tenantPaths`. Returns false if it didn't finish and must be called again.
    */
   remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
   /** Sets the ACL of `/`, `/zookeeper` and `/zookeeper/quota`. */

@@ -3,13 +3,13 @@ import { canonical } from '../api/manifest.ts'
 import type { LiveObject } from './kube-api.ts'
 
 /**
- * Filters watch events. Without it, each of the operator's own status updates would trigger another
- * reconciliation.
+ * Filters watch events. Without this filter, each of the operator's own status updates would
+ * trigger another reconciliation.
  */
 export class UserEdits {
   readonly #known = new Map<string, string>()
 
-  /** Whether a watch event is about more than the status. */
+  /** Whether a watch event reports anything other than a change of the status. */
   isEdit(type: string, { metadata }: LiveObject): boolean {
     const { uid, generation, deletionTimestamp, labels, annotations } = metadata
     const state = canonical({ generation, deletionTimestamp, labels, annotations })

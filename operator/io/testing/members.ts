@@ -21,12 +21,13 @@ interface Member {
   readonly line: string
   readonly client: MemberClient
   readonly process: ChildProcess
-  /** What it has logged so far. */
+  /** Returns what the member has logged so far. */
   readonly log: () => string
 }
 
 /**
- * `extra` lines of zoo.cfg for a member. If `isListed` is false, the others' start list lacks it.
+ * How to set up a member. `extra` has additional lines for its zoo.cfg. If `isListed` is false, the
+ * other members' zoo.cfg doesn't list it.
  */
 interface MemberPlan {
   readonly extra?: readonly string[]
@@ -37,7 +38,7 @@ interface MemberPlan {
 /** Number of ports for each member. */
 export const PORTS_EACH = 4
 
-/** `free` holds PORTS_EACH free ports for every member. */
+/** Starts an ensemble. `free` must hold PORTS_EACH free ports for every member. */
 export async function ensemble(
   t: TestContext,
   free: readonly number[],
@@ -105,7 +106,7 @@ export async function ensemble(
 
 export const HOST = '127.0.0.1'
 
-/** Repeats the request until the answers match. */
+/** Polls the members until `isWanted` accepts their answers. */
 export async function until(
   members: readonly Member[],
   isWanted: (answers: readonly (MemberAnswer | undefined)[]) => boolean,
