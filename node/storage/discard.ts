@@ -29,7 +29,10 @@ export async function databaseAt(
   return recovered.lastZxid === at ? recovered.database : undefined
 }
 
-/** Removes every record and snapshot that is newer than `after`, whatever precedes it. */
+/**
+ * Removes every log record and snapshot that is newer than `after`. Unlike `truncate`, it doesn't
+ * check that the remaining files lead to exactly `after`.
+ */
 async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void> {
   let cut: LogPosition | null = null
   await scanLogs({
@@ -47,10 +50,10 @@ async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void
 }
 
 /**
- * Replaces the database on disk with a received one. The order of the steps matters: no crash may
- * bring back an older state with newer records on top. First the records that the leader does not
- * have are removed, then the snapshot appears, then everything older is removed. Log writers must
- * be closed.
+ * Replaces the database on disk with one that was received from the leader. The order of the steps
+ * matters, because a crash must never leave an old snapshot with newer log records on top of it.
+ * First the records that the leader does not have are removed. Then the new snapshot is written,
+ * and finally all older files are removed. The log writer must be closed before this call.
  */
 export async function installDatabase(
   options: RecoveryOptions,
@@ -59,7 +62,8 @@ export async function installDatabase(
 ): Promise<void> {
   await discardAfter(options, database.lastZxid)
   const file = await writeBase(options, database, onProgress)
-  // As in a purge, no interruption may leave an older snapshot whose log is gone.
+  // Remove snapshots before logs, as a purge does. A crash in between must not leave an old
+  // snapshot whose transaction log is gone.
   await removeSnapshots(options, file)
   await removeLogs(options)
 }

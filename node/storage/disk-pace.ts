@@ -1,28 +1,31 @@
 /**
- * How many writes in a row must pass without an outlier before the event loop may block on a write.
+ * How many writes in a row must finish without an unusually slow one (an outlier) before the event
+ * loop may block on a write.
  */
 const LEAST_RUN = 32
 /**
- * How many writes of a single entry must occur in a row before the event loop may block on one.
- * Otherwise other requests would probably arrive meanwhile.
+ * How many writes of a single entry must occur in a row before the event loop may block on one. If
+ * recent writes had several entries, other requests would probably arrive while the event loop is
+ * blocked.
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
 /** An outlier is a write that takes this many times as long as a quick one. */
 const OUTLIER_FACTOR = 10
 /**
- * While writes take at most this multiple of a quick write, sending them to more disks and using
- * the first answer gains nothing.
+ * The disk counts as quick while its average write takes less than this multiple of `quickMs`. With
+ * such a disk, a commit gains nothing from logging on more members and using the first answer.
  */
 const EVEN_FACTOR = 4
 /** Weight of the newest write in the average. */
 const WEIGHT: number = 1 / 16
 
 /**
- * Decides whether the disk is so quick that waiting for a single write on the event loop costs less
- * than handing it to another thread and being woken again. A trip to the thread pool takes 30 us of
- * CPU and 70 us of latency, a sync on a good disk 60 to 150 us. After an outlier in such a wait,
- * twice as many writes must pass before the next wait.
+ * Decides whether a log write may block the event loop. On a very quick disk, that costs less than
+ * handing the write to another thread and being woken up again. A round trip to the thread pool
+ * takes 30 us of CPU and 70 us of latency, while a sync on a good disk takes 60 to 150 us. If a
+ * blocking write turns out to be unusually slow, twice as many quick writes are required before the
+ * next blocking one.
  */
 export class DiskPace {
   readonly #quickMs: number
@@ -30,7 +33,7 @@ export class DiskPace {
   #needed = LEAST_RUN
   /** Writes since the last outlier. */
   #run = 0
-  /** Writes of a single entry since the last write of several. */
+  /** How many writes in a row have contained only one entry. */
   #loneRun = 0
 
   /**

@@ -1,16 +1,18 @@
 /**
- * What a disk records about its past, in small files beside the epochs. Apache ignores these files,
- * and its own disks have none.
+ * The small files in which a member records where its data comes from and how far it reaches. They
+ * are stored next to the epoch files. Apache ignores these files, and never writes them.
  *
- * - ensembleId: the ensemble that the data belongs to. Written once, and durable before anything
- * relies on it.
- * - lastCommitted: a transaction that was committed and is in the log. It changes about once a
- * second and lags behind. A power loss may take the newest value, but the first one of each epoch
- * is synced. If the log ends before it, the log has lost transactions.
- * - lineage: the terms of the history, and its newest recovery. Terms are written after the first
- * commit of an epoch, and nothing waits for them.
- * - incomplete: the log has lost transactions. The file is removed when a leader has sent them
- * again.
+ * - ensembleId: the ensemble that the data belongs to. It is written once, and is durable before
+ *   anything relies on it.
+ * - lastCommitted: a transaction that was committed and is in the log. It is updated about once a
+ *   second, so it lags behind the real last commit. A power loss may lose the newest value, but the
+ *   first value of each epoch is synced. If the log ends before this transaction, the log has lost
+ *   data.
+ * - lineage: the leader terms that the history consists of, and the newest recovery from a lost
+ *   quorum. A term is written after the first commit of its epoch, and nothing waits for that
+ *   write.
+ * - incomplete: the log has lost transactions. The file is removed when a leader has sent those
+ *   transactions again.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
@@ -20,7 +22,7 @@ import { parseLineage, printLineage } from './lineage-file.ts'
 import { RECORD_FILES } from './side-files.ts'
 import { StorageError } from './storage-error.ts'
 
-/** Longer content does not come from a zkcluster member. */
+/** The size limit of a record file. zkcluster never writes a longer one. */
 const FILE_MAX_BYTES = 256
 const LINEAGE_MAX_BYTES: number = 64 * 1024
 
@@ -35,9 +37,9 @@ export class DiskRecords {
   /** The value of `committed` that was last written to the file. */
   #noted: Zxid | undefined
   #isNoteDurable = true
-  /** The epoch of the newest note that this process has synced. */
+  /** The epoch of the newest `lastCommitted` value that this process has synced. */
   #syncedEpoch = -1
-  /** Completes when earlier writes of note and lineage have ended. */
+  /** Resolves when all earlier writes to `lastCommitted` and `lineage` have ended. */
   #writing: Promise<void> = Promise.resolve()
   #hasWarned = false
 
@@ -109,8 +111,9 @@ export class DiskRecords {
   }
 
   /**
-   * Records that everything up to `committed` is durable in the log, which also means that nothing
-   * is missing any more. Only the first note of an epoch is synced, and no write waits for it.
+   * Records that everything up to `committed` is durable in the log. This also clears `incomplete`,
+   * because no transaction is missing any more. Only the first value of each epoch is synced, and
+   * no client write waits for the file.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     if (this.#committed === committed && !this.#isIncomplete) return
@@ -121,7 +124,10 @@ export class DiskRecords {
     Promise.all(writes).catch(this.#logFailure)
   }
 
-  /** A failure is only logged. The record is allowed to lag behind, so the member can continue. */
+  /**
+   * Logs a failed write of a record, once. The record is allowed to lag behind, so the member can
+   * continue.
+   */
   readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return
     this.#hasWarned = true
@@ -129,8 +135,8 @@ export class DiskRecords {
   }
 
   /**
-   * Call this before the log is truncated to `last`. When it resolves, `lastCommitted` is no higher
-   * than that.
+   * Call this before the log is truncated to `last`. When the promise resolves, `lastCommitted` is
+   * no higher than `last`.
    */
   async cutTo(last: Zxid): Promise<void> {
     if (this.#committed === undefined || this.#committed <= last) return
@@ -147,9 +153,10 @@ export class DiskRecords {
   }
 
   /**
-   * Checks the records against a log that ends with `last`. If that is before the last known
-   * commit, the log has lost the rest. If it is in an epoch that no record knows, Apache has used
-   * the directory since. Then the identity is no longer final.
+   * Checks the records against a log that ends with `last`. If `last` is before the last known
+   * commit, the log has lost the transactions in between. If `last` is in an epoch that none of the
+   * records mention, Apache has run on this directory since they were written. In that case, the
+   * ensemble id is no longer treated as final.
    */
   async compareWith(last: Zxid): Promise<void> {
     const recorded = [this.#committed, this.#lineage.terms.at(-1)?.last]
@@ -172,7 +179,7 @@ export class DiskRecords {
     this.#isIncomplete = true
   }
 
-  /** Records an administrator's decision that the history ends with `last`. */
+  /** Records that an administrator has accepted the loss of all transactions after `last`. */
   async acceptLoss(last: Zxid): Promise<void> {
     await this.cutTo(last)
     await this.complete()
@@ -204,8 +211,9 @@ export class DiskRecords {
     if (committed === undefined) return
     if (committed === this.#noted && (this.#isNoteDurable || !sync)) return
     this.#isNoteDurable = false
-    // Written in place: this needs no disk space, and a power loss cannot take the previous note as
-    // well. A torn write shows as two lines that differ.
+    // Overwrite the file in place. That needs no new disk space, and a power loss cannot lose the
+    // previous value together with the new one. The value is written twice, so a partial write
+    // shows as two lines that differ.
     const path = `${this.#dir}/${RECORD_FILES.committed}`
     await this.#disk.overwrite(path, printNote(committed), { sync })
     this.#noted = committed

@@ -20,16 +20,16 @@ export interface ByteSink {
   write(bytes: Uint8Array): Promise<void>
   /** Everything is durable when this resolves, except the directory entry (see `syncDir`). */
   close(): Promise<void>
-  /** Abandons the stream, whose bytes may then be removed. It never rejects. */
+  /** Abandons the stream. The bytes that were already written may be removed. It never rejects. */
   abort(): Promise<void>
 }
 
 /** A transaction log that is open for writing. */
 export interface LogFile {
   /**
-   * Writes at an offset; `done` is called once, later, when the bytes are durable (or merely handed
-   * over, if the log was opened without sync). One write at a time; `bytes` stay untouched until
-   * then.
+   * Writes `bytes` at the offset `at`. `done` is called once, asynchronously, when the bytes are
+   * durable. If the log was opened without sync, it is called when the operating system has
+   * accepted them. Until `done` is called, don't start another write and don't change `bytes`.
    */
   write(bytes: Uint8Array, at: number, done: (error?: Error) => void): void
   /** Like `write`, but synchronous. It throws the error that `done` would receive. */
@@ -45,11 +45,11 @@ export interface Disk {
   /** The size of a file in bytes, or undefined if it is missing. */
   size(file: string): Promise<number | undefined>
   /**
-   * Reads `length` bytes from `at`, and fewer only at the end of the file. The result may lie in
-   * `buffer`, if that is given and large enough: this saves allocations when much is read.
+   * Reads `length` bytes from `at`, and fewer only at the end of the file. If `buffer` is given and
+   * large enough, the result may be a view of it, which saves allocations when a lot is read.
    */
   read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array>
-  /** Creates or replaces the file; with sync its bytes are durable afterwards. */
+  /** Creates or replaces the file. With `sync`, its bytes are durable when the promise resolves. */
   writeFile(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
    * Overwrites the first bytes of the file and leaves the rest; creates a missing file. It is meant
@@ -58,9 +58,9 @@ export interface Disk {
    */
   overwrite(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
-   * Gives the same bytes a second name. The bytes are durable; the names are only after `syncDir`
-   * of both directories. Later changes to one file never affect the other, though they may share
-   * disk space.
+   * Copies `file` to `to`. The copied bytes are durable at once, but the names are durable only
+   * after `syncDir` of both directories. Later changes to one file never affect the other, though
+   * they may share disk space.
    */
   duplicate(file: string, to: string): Promise<void>
   /** Truncates the file and makes that durable. */
@@ -97,7 +97,7 @@ export interface Compression {
 /** How snapshots are written; the suffix of the file name says how one is read. */
 export type SnapshotMethod = 'plain' | 'gz' | 'snappy'
 
-/** Bytes that one read of recovery asks for. */
+/** How many bytes recovery reads from a file at a time. */
 export const READ_CHUNK_BYTES: number = 1 << 20
 
 /** The whole file in chunks of `chunkBytes`. */
@@ -129,8 +129,8 @@ export async function readText(
 }
 
 /**
- * Replaces dir/name so that a crash leaves the old or the new content: `<name>.tmp`, sync, rename,
- * sync of the directory (Apache omits the last step).
+ * Replaces `dir/name` so that a crash leaves either the old or the new content. It writes and syncs
+ * `<name>.tmp`, renames that file, and syncs the directory. Apache omits the last step.
  */
 export async function writeAtomically(
   disk: Disk,

@@ -22,9 +22,9 @@ export interface Epochs {
 }
 
 /**
- * A member that has lost its acceptedEpoch file assumes that it had accepted an epoch this far
- * above that of its last transaction. A guess below the promised epoch would be dangerous: the
- * member could accept the same epoch from a second leader, and both leaders would commit.
+ * A member that has lost its acceptedEpoch file has to guess the value. It adds this number to the
+ * epoch of its last transaction. A guess that is too low would be dangerous: the member could
+ * accept the same epoch from a second leader, and both leaders would commit.
  */
 const EPOCHS_FORGOTTEN_MAX = 10_000
 
@@ -47,8 +47,8 @@ export async function readEpoch(
 }
 
 /**
- * When this resolves, the epoch and the directory entry are durable. Only then may the value in
- * memory change.
+ * When this resolves, the epoch and the directory entry are durable. The caller must not update the
+ * epoch in memory before then.
  */
 export function writeEpoch(disk: Disk, dir: string, name: EpochFile, epoch: number): Promise<void> {
   return writeAtomically(disk, dir, name, utf8Bytes(String(epoch)))
@@ -70,17 +70,18 @@ type EpochVerdict = Epochs | { readonly file: EpochFile; readonly problem: strin
 
 /**
  * The epochs of a member whose newest transaction is `lastZxid` (disk.md "Epoch checks at start").
- * A missing currentEpoch counts as the epoch of that transaction. So does a missing acceptedEpoch
- * if that epoch is 0, as on a new member or one that was standalone until now.
+ * A missing currentEpoch counts as the epoch of that transaction. A missing acceptedEpoch counts as
+ * 0 if the transaction's epoch is 0, as on a new member or one that was standalone until now.
  *
  * A crash during synchronisation may leave history of an epoch later than currentEpoch, because
  * currentEpoch is written after the history (quorum.md "Learner synchronisation", ZOOKEEPER-4643).
- * Then currentEpoch becomes the epoch of the last transaction. Logs have no gaps, so a member with
- * a transaction of an epoch has everything that a quorum had acknowledged before the leader of that
- * epoch proposed anything. The member is in the position of a follower of that leader that has
- * logged up to here, and may vote as one. It must not claim a later epoch, such as the one it was
- * about to enter, because it may lack history of that epoch. Nor may it claim an earlier one,
- * because a member with a shorter history would then be preferred.
+ * In that case, currentEpoch is raised to the epoch of the last transaction. This is safe because
+ * logs have no gaps. If a member has one transaction of an epoch, it also has everything that a
+ * quorum had acknowledged before that epoch's leader made its first proposal. So the member is like
+ * any follower of that leader that has logged up to this transaction, and may vote like one. It
+ * must not claim a later epoch, such as the one it was about to enter, because it may lack history
+ * of that epoch. It must not claim an earlier epoch either, because the election would then prefer
+ * a member with a shorter history.
  */
 export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
   const last = epochOf(lastZxid)
@@ -107,8 +108,9 @@ export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
 }
 
 /**
- * Returns the epoch if it is plausible, and otherwise treats it as missing. A negative value comes
- * from a member that had no database, and one far above `reached` can't belong to this ensemble.
+ * Returns the epoch if it is plausible, and otherwise undefined, as if its file were missing. A
+ * negative value comes from a member that had no database, and one far above `reached` can't belong
+ * to this ensemble.
  */
 function known(epoch: number | undefined, reached: number): number | undefined {
   if (epoch === undefined || epoch < 0 || !isPlausibleEpoch(epoch, reached)) return undefined
@@ -130,7 +132,8 @@ export async function loadEpochs(
   const accepted = await readEpoch(disk, dir, EPOCH_FILES.accepted)
   const isBehind = current !== undefined && current < epochOf(lastZxid)
   const isPromised = accepted !== undefined && accepted >= epochOf(lastZxid)
-  // A crash may have torn this file, so it is read only where the result depends on it.
+  // A crash may have left `currentEpoch.tmp` half written, so read it only if the result depends on
+  // it.
   const interrupted =
     isBehind && !isPromised ? await readEpoch(disk, dir, `${EPOCH_FILES.current}.tmp`) : undefined
   const verdict = judgeEpochs({ accepted, current, interrupted }, lastZxid)
@@ -139,7 +142,8 @@ export async function loadEpochs(
   }
   if (current !== verdict.current) await writeEpoch(disk, dir, EPOCH_FILES.current, verdict.current)
   if (verdict.isPromiseLost) {
-    // Don't write the assumed value. It isn't binding (`answerEpoch`), and must not become binding.
+    // Don't write the assumed value. `answerEpoch` treats an assumed epoch as not binding, but a
+    // value in the file would be binding after the next start.
     const reason = accepted === undefined ? 'is missing' : 'cannot be right'
     log.warn(`acceptedEpoch ${reason}, though there are transactions of an ensemble`, {
       file: `${dir}/${EPOCH_FILES.accepted}`,

@@ -1,12 +1,14 @@
 /**
- * Detects a log that lacks the end of an epoch, or a whole epoch. The zxids do not show it: the
- * first transaction of the next epoch may follow any other. The digests do. If the tree was right
- * at the end of an epoch, is wrong at the first digest after it, and never becomes right again,
- * then the next epoch began with a different tree. One right digest clears the suspicion: either
- * the earlier digest was wrong, or nothing is missing in the end.
+ * Detects a log that lacks the end of an epoch, or a whole epoch. The zxids don't reveal such a
+ * gap, because the first transaction of an epoch may follow any zxid of an earlier epoch. The tree
+ * digests do reveal it. Suppose the tree matches its digest at the end of an epoch, but matches
+ * none of the digests after that. Then the next epoch began with a different tree, so transactions
+ * are missing. A single later match clears the suspicion: either the mismatching digest was itself
+ * wrong, or nothing is missing in the end.
  *
- * The tree of a fuzzy snapshot has no right digest until the log reaches the snapshot's end. If the
- * log skips that end, the tree is under the same suspicion.
+ * A tree that was loaded from a fuzzy snapshot can't match any digest until the replay reaches the
+ * transaction at which the snapshot was finished. If the log skips that transaction, a gap is
+ * suspected in the same way.
  */
 import { epochOf, hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -17,7 +19,7 @@ import type { DigestPoint } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
 import { LOG_HEADER_BYTES, type LogRecord } from './txn-log.ts'
 
-/** The beginning of a file that may follow a missing one. */
+/** The start of a log file that begins a new epoch. The log file before it may be missing. */
 interface Seam {
   readonly after: Zxid
   readonly next: Zxid
@@ -30,13 +32,19 @@ export class EpochGaps {
    * The digest that the tree should have now according to its leader, or null if that is unknown.
    */
   #digest: bigint | null
-  /** The point before which the tree's digest matched, and after which it hasn't matched yet. */
+  /**
+   * Where a gap is suspected: the tree's digest matched before this point, and hasn't matched
+   * since.
+   */
   #seam: Seam | null = null
   #isWrong = false
 
   /** The transaction with which a fuzzy snapshot ended, or 0 if that is unknown. */
   readonly #exactAt: Zxid
-  /** The transaction from which the tree must be exact, or 0 if that is unknown. */
+  /**
+   * A transaction at which the member was serving clients, so the tree must match the digests from
+   * there on. It is 0 if none is known.
+   */
   readonly #servedZxid: Zxid
   /** True if the snapshot came from a leader without a digest, and no digest has matched since. */
   #isUnproven: boolean
@@ -62,7 +70,8 @@ export class EpochGaps {
   /** Call this before the transaction is applied. */
   before({ zxid, offset, file }: LogRecord): void {
     const after = this.#database.lastZxid
-    // Only whole files can be lost without a trace.
+    // Check only the first record of a file, because only the loss of a whole file leaves no other
+    // trace.
     if (offset !== LOG_HEADER_BYTES || epochOf(zxid) === epochOf(after)) return
     if (this.#seam !== null) return
     const isEndSkipped = after < this.#exactAt && this.#exactAt < zxid
@@ -92,7 +101,8 @@ export class EpochGaps {
   end(): void {
     if (this.#seam === null || !this.#isWrong) return
     const { after, next, file } = this.#seam
-    // A member that crashed during its synchronisation has a tree that is ahead of its log.
+    // If a member crashed while it was synchronising, its tree is ahead of its log. A mismatch then
+    // proves no gap, unless the member has served clients since.
     const hasServed = next <= this.#servedZxid && this.#servedZxid <= this.#database.lastZxid
     if (this.#isUnproven && !hasServed) return
     const what = `${hex(next)} follows ${hex(after)}, but not this tree: transactions are missing`

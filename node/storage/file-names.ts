@@ -43,8 +43,8 @@ export function snapshotName(at: Zxid, method: SnapshotMethod): string {
 }
 
 /**
- * Matches the name of a log. A zxid is never negative, and Apache accepts upper case only in the
- * digits.
+ * Matches the name of a log. The pattern excludes negative zxids. As in Apache, only the
+ * hexadecimal digits may be upper case.
  */
 const LOG_NAME = /^log\.([0-7]?[0-9a-fA-F]{1,15})$/
 

@@ -1,7 +1,9 @@
 /**
- * The file `hole` records that the log had a hole, and holds the zxid of a transaction after it.
- * Unlike the torn end of a log, that loss is certain, so the member helps to elect only a history
- * that reaches that zxid. The file counts while the disk is incomplete (`disk-records.ts`).
+ * The file `hole` records that transactions are missing from the middle of the log. It holds the
+ * zxid of a transaction after the missing ones. A partly written last record may never have been
+ * acknowledged, but a hole is a certain loss. So the member votes only for a leader whose history
+ * reaches that zxid. The file has an effect only while the file `incomplete` exists
+ * (`disk-records.ts`).
  */
 import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'

@@ -1,7 +1,8 @@
 /**
- * The file `lastLogged` records how far the log of a standalone server reaches. It lies beside the
- * snapshots, so that it outlives the log files (`lost-log.ts`). `lastCommitted` cannot serve here,
- * because elections take that file as proof that the data comes from an ensemble.
+ * The file `lastLogged` records how far the log of a standalone server reaches. It is stored next
+ * to the snapshots, so that it survives if the log's volume is lost (`lost-log.ts`).
+ * `lastCommitted` cannot be used for this, because elections take that file as proof that the data
+ * comes from an ensemble.
  */
 import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
@@ -35,7 +36,10 @@ export class LastLogged {
     this.#last = last
   }
 
-  /** Replaces the record at once, because a restore may have shortened the history. */
+  /**
+   * Writes `last` to the file immediately, because a restore may have shortened the history since
+   * the file was last written.
+   */
   static async open(options: Options, last: Zxid): Promise<LastLogged> {
     const record = new LastLogged(options, last)
     await record.#write(true)

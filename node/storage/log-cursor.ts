@@ -1,9 +1,9 @@
 /**
  * Reads the log on disk for learners that need older transactions than the leader keeps in memory
- * (quorum.md "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. A gap is
- * never passed on (ZOOKEEPER-2846, 2418). Within an epoch, the counters reveal a gap. At the end of
- * an epoch, the sign is a snapshot that no record leads to, because only a member that received a
- * SNAP has such a snapshot.
+ * (quorum.md "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. The
+ * reader never returns transactions with a gap between them (ZOOKEEPER-2846, 2418). Within an
+ * epoch, the counters reveal a gap. At the end of an epoch, a gap shows as a snapshot whose zxid
+ * lies between two consecutive log records. Only a member that received a SNAP has such a snapshot.
  */
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
@@ -11,9 +11,9 @@ import { type DataDirs, listLogs, listSnapshots, type StorageFile } from './file
 import { follows } from './recovery.ts'
 import { filesFrom, type LogRecord, LogScan } from './txn-log.ts'
 
-/** Bytes that are read at a time, and parsed in one turn. */
+/** How many bytes are read at a time, and parsed in one turn of the event loop. */
 const CHUNK_BYTES: number = 512 << 10
-/** Accuracy with which the padding of a file is found. */
+/** How precisely `usedBytes` locates the start of the zero padding in a log file. */
 const PADDING_STEP_BYTES: number = 64 << 10
 const PROBE_BYTES = 1024
 
@@ -23,7 +23,7 @@ interface LogCursorEntry {
 }
 
 interface LogCursorSlice {
-  /** The transaction before the first entry in the log. */
+  /** The transaction that precedes the first of `entries` in the log. */
   readonly base: Zxid
   /** The log entry of `base`, if that is the learner's last transaction. */
   readonly baseEntry?: Uint8Array | undefined
@@ -107,8 +107,8 @@ export class LogCursor {
 
   /**
    * Returns the next transactions, up to `upTo`, which must be durable. The first call starts after
-   * the newest transaction that is not above `after`. Undefined when the log does not lead there
-   * without a gap. Rejects with StorageError for a damaged file or a failed disk operation.
+   * the newest transaction that is not above `after`. Returns undefined if the log does not reach
+   * `upTo` without a gap. Rejects with StorageError for a damaged file or a failed disk operation.
    */
   async next(
     upTo: Zxid,
@@ -191,9 +191,9 @@ async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
 
 /**
  * Returns how much of the log may be read before sending a snapshot is preferred
- * (`zookeeper.snapshotSizeFactor`). The size of a snapshot is that of the newest one on disk, or
- * that of the present tree: after a start with an empty directory the only file may be that of the
- * empty tree.
+ * (`zookeeper.snapshotSizeFactor`). The limit is `factor` times the size of the newest snapshot on
+ * disk or of the current tree, whichever is larger. The file alone isn't enough, because after a
+ * start with an empty directory, the only snapshot may be that of the empty tree.
  */
 export async function feedLimit(
   disk: Disk,

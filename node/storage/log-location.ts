@@ -1,7 +1,7 @@
 /**
- * The file `logLocation` records where the last process kept its transaction log. It lies beside
- * the snapshots, so that a changed `dataLogDir` can be told from log files that were deleted on
- * purpose.
+ * The file `logLocation` records where the last process kept its transaction log. It is stored next
+ * to the snapshots. With it, a member can tell whether `dataLogDir` was changed or the log files
+ * were deleted on purpose.
  */
 import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
 import { writeAtomically } from './disk.ts'
@@ -18,7 +18,10 @@ const HERE = '.'
 
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'log'>
 
-/** The log's `version-2` folder. Undefined for data from Apache, from before 0.4, or from a backup. */
+/**
+ * Returns the recorded `version-2` folder of the transaction log. Returns undefined if there is no
+ * record, as with data from Apache, from before 0.4, or from a backup.
+ */
 export async function readLogLocation({ disk, dirs }: Options): Promise<string | undefined> {
   const file = `${dirs.snapshots}/${NAME}`
   const size = await disk.size(file)

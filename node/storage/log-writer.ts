@@ -21,16 +21,21 @@ import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
  */
 const PREALLOC_MARGIN_BYTES = 4_096
 /**
- * The largest entry that the event loop may write itself. Writing 10 MB takes 30 ms on a good disk.
+ * The size of the largest entry that may be written synchronously, on the event loop. Writing 10 MB
+ * takes 30 ms on a good disk.
  */
 const WAITED_MAX_BYTES: number = 64 << 10
 /**
- * Entries that no client waits for are written after this time, or when there are this many bytes.
+ * Entries that no client waits for are written after `LATER_MS`, or as soon as they exceed
+ * `LATER_MAX_BYTES`.
  */
 const LATER_MS = 20
 const LATER_MAX_BYTES: number = 256 << 10
 const BATCH_START_BYTES: number = 64 << 10
-/** A batch buffer that grew beyond this in a burst is not kept. */
+/**
+ * If a burst of writes has grown a batch buffer beyond this size, the buffer is replaced by a small
+ * one.
+ */
 const BATCH_KEEP_BYTES: number = 8 << 20
 
 type LogConfig = Pick<
@@ -51,9 +56,9 @@ export interface LogWriterOptions extends LogConfig {
    */
   readonly mustNotBlock?: () => boolean
   /**
-   * With timers, a flush waits until everything that arrived in this turn of the event loop has
-   * been handled: requests that many clients send at the same time become one batch. Without
-   * timers, a flush writes at once.
+   * If timers are given, a flush waits until the end of the current turn of the event loop. That
+   * way, requests that many clients send at the same time are written as one batch. Without timers,
+   * a flush writes at once.
    */
   readonly timers?: Timers
   /**
@@ -63,18 +68,20 @@ export interface LogWriterOptions extends LogConfig {
   readonly onDurable: (upTo: Zxid) => void
   /**
    * Reports a failed write, at most once. Afterwards the writer neither writes nor reports
-   * anything: after a failed sync the kernel may have dropped the data, so a second attempt proves
-   * nothing.
+   * anything. It doesn't retry, because the kernel may drop the data when a sync fails, so a
+   * successful second sync wouldn't prove that the data is durable.
    */
   readonly onFailure: (error: StorageError) => void
   /**
-   * Called when the disk is full. Resolves, at once or when it has space again, to whether the same
-   * bytes should be written again. Until then nothing is written or reported.
+   * Called when the disk is full. Resolves to whether the same bytes should be written again. It
+   * may resolve at once, or only when the disk has space again. Until then nothing is written or
+   * reported.
    */
   readonly reclaimSpace?: () => Promise<boolean>
   /**
-   * Called for every batch, for metrics and the slow sync warning: how long its write took, and how
-   * long its first entry took from its append until the write had ended.
+   * Called for every batch, for metrics and the warning about slow syncs. `durationMs` is how long
+   * the write took. `waitedMs` is the time from the append of the batch's first entry to the end of
+   * the write.
    */
   readonly onWrite?: (durationMs: number, waitedMs: number, entries: number) => void
 }
@@ -162,12 +169,15 @@ export class LogWriter {
     return this.#busy ? this.#options.clock.monotonicMs() - this.#busySinceMs : 0
   }
 
-  /** Bytes appended that no write covers yet, for throttling. */
+  /** The size of the appended entries whose write hasn't started yet. It is used for throttling. */
   get pendingBytes(): number {
     return this.#filling.writer.length
   }
 
-  /** Serialises into the current batch; returns the bytes of the entry. No I/O happens here. */
+  /**
+   * Serialises the transaction into the current batch, and returns the size of its entry in bytes.
+   * No I/O happens here.
+   */
   append(txn: Txn): number {
     const mark = this.#begin(txn.zxid)
     writeTxn(this.#filling.writer, txn)
@@ -234,8 +244,8 @@ export class LogWriter {
   }
 
   /**
-   * Whether the event loop may block on this write. A batch of several entries shows that it has
-   * other work to do.
+   * Whether the event loop may block on this write. It may not if the batch has several entries,
+   * because that shows that the event loop has other work to do.
    */
   #mayWaitFor(file: OpenFile): boolean {
     const { entries, segments, writer } = this.#filling
@@ -286,9 +296,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes what was appended, reports it and closes the file. Before this resolves, no role may
-   * vote or read the directory: a write still in flight would change the log meanwhile
-   * (ZOOKEEPER-4712). Resolves after a failure as well.
+   * Writes what was appended, reports it and closes the file. Until this resolves, the member must
+   * not vote or read the log directory, because a write that is still in flight would change the
+   * log meanwhile (ZOOKEEPER-4712). Resolves after a failure as well.
    */
   close(): Promise<void> {
     this.#closing = true
@@ -341,10 +351,10 @@ export class LogWriter {
   }
 
   /**
-   * The first write carries the header and goes to an empty file; the file grows only afterwards.
-   * So no crash leaves a padded file without a header, which would be unreadable. The directory is
-   * synced while the bytes are written, so a roll costs a single sync (Apache never syncs the
-   * directory).
+   * Starts a new log file. The first write includes the header and goes to an empty file, and the
+   * file is padded only afterwards. So no crash leaves a padded file without a header, which would
+   * be unreadable. The directory is synced in parallel with that write, so starting a file takes
+   * only as long as one sync (Apache never syncs the directory).
    */
   #beginFile(name: Zxid, bytes: Uint8Array, next: () => void): void {
     const { disk, dir, forceSync, reclaimSpace } = this.#options
@@ -401,8 +411,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes bytes. After a full disk, all of them are written again, because the disk may have taken
-   * a part. Other programs may take the new space first, so the disk can be full again.
+   * Writes bytes. If the disk is full, waits for space and writes all the bytes again, because the
+   * failed write may have stored only some of them. Other programs may take the new space first, so
+   * the disk can be full again.
    */
   #put(file: OpenFile, bytes: Uint8Array, done: (error?: Error) => void): void {
     const { reclaimSpace } = this.#options
@@ -419,8 +430,9 @@ export class LogWriter {
   }
 
   /**
-   * The size a file must have before `more` bytes are written: 16 + a multiple of preAllocSizeBytes, as
-   * in Apache, but never less than the write needs (ZOOKEEPER-2249).
+   * Returns the size that a file must have before `more` bytes are written. As in Apache, it is 16
+   * plus a multiple of preAllocSizeBytes, but it is never less than the write needs
+   * (ZOOKEEPER-2249).
    */
   #sizeFor(file: OpenFile, more: number): number {
     const step = this.#options.preAllocSizeBytes
@@ -439,7 +451,8 @@ export class LogWriter {
     if (txnLogSizeLimitBytes > 0 && file !== null && file.position > txnLogSizeLimitBytes)
       this.#rollForSize()
     onWrite?.(durationMs, clock.monotonicMs() - beganMs, entries)
-    // The disk starts on the next batch before the entries of this one are processed.
+    // Start writing the next batch first, so that the disk is busy while `onDurable` processes this
+    // one.
     if (this.#isAwaited) this.#writeWhatWaits()
     else this.flushLater()
     onDurable(upTo)
@@ -481,7 +494,7 @@ export class LogWriter {
     this.#writeWhatWaits()
     while (this.#busy) {
       await this.#batchEnd()
-      // The reports of a batch may cause more appends: write these before closing.
+      // The callbacks for a finished batch may append more entries. Write those too before closing.
       this.#writeWhatWaits()
     }
     this.#later?.cancel()

@@ -12,8 +12,8 @@ type Index = Pick<Znodes, 'hashOf' | 'warm'>
 
 /**
  * Loads the path index into the CPU cache for the paths of the next entries of a log, before they
- * are replayed. These entries are not checked yet, and not all have a path. A wrong path costs only
- * time.
+ * are replayed. The checksums of these entries haven't been verified yet, and some entries have no
+ * path. That is harmless: prefetching for something that isn't a path only wastes time.
  */
 export class LookAhead {
   readonly #index: Index

@@ -1,11 +1,12 @@
 /**
  * Detects that `dataDir` has been separated from its transaction log. This happens when a container
  * is recreated and only /data is a named volume, or when `dataLogDir` is changed or removed. Apache
- * then serves the last snapshot, which for a young server is an empty tree.
+ * then serves the last snapshot. On a server that hasn't taken a snapshot yet, that is an empty
+ * tree.
  *
- * The sign is that the log's `version-2` folder does not exist, or is not the one of the last start.
- * Missing log files are not enough, because administrators delete those on purpose to go back to a
- * snapshot.
+ * We detect it when the log's `version-2` folder does not exist, or differs from the folder that
+ * the last start used. Missing log files alone don't count, because administrators delete those on
+ * purpose to go back to a snapshot.
  */
 import { hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { type DataDirs, listLogs, listSnapshots } from './file-names.ts'
@@ -17,9 +18,10 @@ import { LOST_LOG_PAGE, StorageError } from './storage-error.ts'
 export const RECOVER_MARKER = 'recover'
 
 /**
- * Describes the loss, or returns undefined if no transaction is known to be lost. `acknowledged`
- * comes from a record in `dataDir`. Call this before `recover`, which creates the folder. Rejects
- * with StorageError if the log still exists, and only the line `dataLogDir` is missing.
+ * Checks whether the transaction log was lost. Returns a description of the loss, or undefined if
+ * no transaction is known to be lost. `acknowledged` is the newest acknowledged zxid, according to
+ * a file in `dataDir`. Call this before `recover`, which creates the log's folder. Rejects with
+ * StorageError if the log still exists, and `dataLogDir` was merely removed from zoo.cfg.
  */
 export async function findLostLog(
   options: RecoveryOptions,
@@ -38,7 +40,8 @@ export async function findLostLog(
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   if (snapshot === undefined) return undefined
   const hasLogs = (await listLogs(disk, dirs.logs)).length > 0
-  // Without a record, `dataLogDir` may have been removed together with an upgrade.
+  // If no former location is recorded, only an empty log folder in `dataDir` is suspicious.
+  // `dataLogDir` may have been removed from zoo.cfg during an upgrade.
   if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
   if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
   const last = await newestZxidOnDisk(disk, dirs)
@@ -50,7 +53,8 @@ export async function findLostLog(
     const change = isMoved ? ` (dataLogDir was ${parentOf(former)} at the last start)` : ''
     return `writes up to zxid ${hex(acknowledged)} were acknowledged, but ${found}${change}`
   }
-  // Apache keeps no record of its writes, but an empty snapshot is hardly a restored backup.
+  // Apache doesn't record how far its log reached, so we can't prove a loss. Warn if the only
+  // snapshot is the empty one, because that is unlikely to be a restored backup.
   if (!exists && snapshot.zxid === NO_ZXID) {
     log.warn('dataDir has been used before, but dataLogDir is new', {
       advice: `Any earlier writes are missing. Keep ${dirs.marker} on a persistent volume (${LOST_LOG_PAGE})`,
@@ -61,8 +65,8 @@ export async function findLostLog(
 
 /**
  * Refuses to start if the log is still in its former folder. Even a member that could get the data
- * from its leader must not start: it would begin a second log in `dataDir`, and putting the line
- * back would then fail.
+ * from its leader must not start. It would begin a second log in `dataDir`, and the next start
+ * would then fail once `dataLogDir` is back in zoo.cfg.
  */
 async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
   // The old folder may be unreadable by now. Then its log counts as lost.

@@ -1,8 +1,8 @@
 /**
  * A disk in memory, for tests and the simulator. For files and for directory entries it knows what
- * is durable and what is only written; `crash` keeps the durable part. Limits: a write is durable
- * as a whole or not at all (tear files with `poke`), metadata of a file (its size) is durable with
- * the next synced write, reads see everything written.
+ * is durable and what is only written; `crash` keeps the durable part. It simplifies three things.
+ * A write is durable either completely or not at all (use `poke` to simulate a partial write). The
+ * size of a file becomes durable with the next synced write. Reads see everything that was written.
  */
 import type { ByteSink, Disk, LogFile } from './disk.ts'
 import type { VolumeSpace } from './space.ts'
@@ -85,7 +85,10 @@ export class MemoryDisk implements Disk {
     for (const inode of this.#entries.values()) inode.crash()
   }
 
-  /** Puts bytes into a file, durable at once: to damage it, or to prepare it. */
+  /**
+   * Writes bytes into a file and makes them durable at once. Tests use this to prepare or damage a
+   * file.
+   */
   poke(file: string, bytes: Uint8Array, at: number = 0): void {
     const inode = this.#entries.get(file) ?? this.#create(file)
     inode.write(bytes, at)

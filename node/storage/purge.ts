@@ -11,7 +11,7 @@ import { filesFrom } from './txn-log.ts'
 export const PURGE_RETAIN_MIN = 3
 
 /**
- * Keeps the `retain` newest snapshots that pass the precheck, and all logs that are needed to
+ * Keeps the `retain` newest snapshots that pass `maybeValid`, and all logs that are needed to
  * replay from the oldest of them. If there are fewer snapshots, nothing is removed. Returns the
  * paths removed. Safe while snapshots and logs are being written.
  */
@@ -26,8 +26,8 @@ export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise
 }
 
 /**
- * Returns the newest intact snapshot, if there are older files that could be removed. A full disk
- * may be left with only this snapshot, so all of it is verified first.
+ * Returns the newest intact snapshot, if there are older files that could be removed. When the disk
+ * is full, this may become the only snapshot that is kept, so all its checksums are verified first.
  */
 export async function onlyNeeded(
   disk: Disk,
@@ -44,14 +44,17 @@ export async function onlyNeeded(
   return undefined
 }
 
-/** Keeps this snapshot, everything newer, and the log from there. Returns the paths removed. */
+/**
+ * Removes old files, but keeps `oldestKept`, all newer snapshots, and the logs that they need.
+ * Returns the paths removed.
+ */
 export async function purgeBefore(
   disk: Disk,
   dirs: DataDirs,
   oldestKept: StorageFile,
 ): Promise<string[]> {
   const snapshots = await listSnapshots(disk, dirs.snapshots)
-  // A truncation may have removed it since it was chosen.
+  // A truncation may have removed `oldestKept` since the caller chose it.
   if (!snapshots.some(file => file.path === oldestKept.path)) return []
   const removable = await notNeeded(disk, dirs, snapshots, oldestKept)
   for (const file of removable) await disk.remove(file.path)
@@ -59,9 +62,9 @@ export async function purgeBefore(
 }
 
 /**
- * Lists the files to remove. Snapshots come first, so that an interruption leaves none whose log is
- * gone: a start that cannot load the newer ones would use it. Each kind is listed oldest first, so
- * that no log has a gap.
+ * Lists the files to remove. Snapshots come first, so that an interrupted purge leaves no snapshot
+ * whose log is gone. A start would fall back to such a snapshot if it couldn't load the newer ones.
+ * Each kind is listed oldest first, so that no log has a gap.
  */
 async function notNeeded(
   disk: Disk,

@@ -1,8 +1,8 @@
 /**
  * Loads the data of a member of an ensemble. Other voters have the same data, so damage and gaps
- * don't prevent the start. The member begins with what lies before them, or without data if no
- * snapshot leads there. All data is set aside, and the disk counts as incomplete until a leader has
- * sent the rest.
+ * don't prevent the start. The member starts with the transactions before the damage, or without
+ * data if no snapshot leads to that point. A copy of all its files is set aside first, and the disk
+ * counts as incomplete until a leader has sent the missing transactions.
  */
 import { hex, NO_ZXID, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { discardAll } from './discard.ts'
@@ -46,8 +46,8 @@ export async function recoverMember(
 }
 
 /**
- * Records a lost log as a hole, so that the member doesn't help to elect a leader that lacks those
- * writes too.
+ * Records a lost transaction log as a hole (`hole.ts`), so that the member doesn't vote for a
+ * leader that also lacks the lost writes.
  */
 async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
   const { disk, dirs } = options
@@ -135,7 +135,10 @@ async function areSnapshotsDamaged({ disk, dirs, compression }: RecoveryOptions)
   return files.length > 0
 }
 
-/** Whether the damage may be a last write that a power loss tore, and that was not acknowledged. */
+/**
+ * Whether the damage may be just the last write, which a power loss interrupted before it was
+ * acknowledged.
+ */
 async function mayBeTorn(
   { disk, dirs }: RecoveryOptions,
   { committed }: DiskRecords,

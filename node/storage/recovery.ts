@@ -1,7 +1,7 @@
 /**
  * Recovery (disk.md "Recovery"): rebuilds the database from the newest usable snapshot and the log
- * after it. Every attempt starts with a new database. Apache reuses one, and so keeps sessions of a
- * snapshot that turned out to be damaged.
+ * after it. Every attempt starts with a new database. Apache reuses the same database for all
+ * attempts, so it keeps the sessions from a snapshot that turned out to be damaged.
  */
 import { InvariantError } from '../../lib/base/invariant.ts'
 import type { Clock, Log, Timers } from '../../lib/base/ports.ts'
@@ -29,8 +29,8 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 /** How many snapshots recovery tries before it gives up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
 /**
- * How much log is replayed between two checks for unused memory. The tree can't grow by much more
- * than that in between.
+ * How many bytes of log are replayed between two checks of whether the tree needs compacting.
+ * Between two checks, the tree can't grow by much more than this amount.
  */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
 export const INITIALIZE_MARKER = 'initialize'
@@ -62,7 +62,10 @@ export interface RecoveryOptions {
   readonly createDirs?: boolean
   /** True if another voter has the data too, so a leader can replace what is damaged here. */
   readonly hasOthers?: boolean
-  /** A transaction at which the member was serving, so its tree was exact from there on. */
+  /**
+   * A transaction at which the member was serving clients. From that transaction on, its tree must
+   * match the digests in the log.
+   */
   readonly servedZxid?: Zxid | undefined
   /**
    * Called with every replayed transaction, in order, to fill the committed-log cache. `record` is
@@ -90,16 +93,19 @@ export interface Recovered {
    * be new.
    */
   readonly isMarkedNew: boolean
-  /** The zxid of a transaction after a hole that no leader has filled yet (`hole.ts`). */
+  /**
+   * Set if transactions are missing from the log and no leader has sent them yet. It is the zxid of
+   * a transaction after the missing ones (`hole.ts`).
+   */
   readonly holeUpTo?: Zxid | undefined
 }
 
 /**
  * Loads what the directories hold. Removes leftovers: the marker `initialize`, a last log file
- * without any record, interrupted snapshots. Writes snapshot.0 for a new member. Rejects with
- * StorageError: `corrupt`, `gap` (a transaction between snapshot and log or inside the log is
- * missing; Apache continues with the gap), `missing` (a log without a usable snapshot),
- * `misplaced`, `io`.
+ * without any record, interrupted snapshots. Writes snapshot.0 for a new member. Rejects with a
+ * StorageError of the kind `corrupt`, `gap`, `missing`, `misplaced` or `io`. `gap` means that a
+ * transaction is missing between the snapshot and the log, or inside the log, which Apache ignores.
+ * `missing` means that there is a log but no usable snapshot.
  */
 export async function recover(options: RecoveryOptions): Promise<Recovered> {
   const { disk, dirs, log } = options
@@ -201,7 +207,7 @@ export async function loadSnapshot(
   throw new StorageError('missing', dirs.snapshots, undefined, what)
 }
 
-/** The newest transaction that a fuzzy snapshot may show. */
+/** Returns the newest transaction whose changes a fuzzy snapshot may contain. */
 export function newestTrace(file: SnapshotFile, trailer: SnapshotTrailer): Zxid {
   let newest = file.zxid
   for (const seen of [trailer.digest?.zxid, trailer.lastZxid]) {
@@ -252,9 +258,9 @@ export async function replay(
 }
 
 /**
- * Syncs what the previous process left. A killed process may have written records, or renamed a
- * snapshot or an epoch file, without syncing that. From now on the member counts them as its own,
- * so they must survive a power loss. Only the newest log can have such records.
+ * Syncs the files that the previous process wrote last. A killed process may have written records,
+ * or renamed a snapshot or an epoch file, without syncing that. The member now relies on those
+ * changes, so they must survive a power loss. Only the newest log file can have unsynced records.
  */
 async function syncLastChanges({ disk, dirs }: RecoveryOptions): Promise<void> {
   const newest = (await listLogs(disk, dirs.logs)).at(-1)
@@ -271,7 +277,10 @@ class Replay {
   readonly #options: RecoveryOptions
   readonly #base: LoadedSnapshot
   readonly #notAfter: Zxid | null
-  /** Values need no copy: a transaction is applied before the window of the scan moves on. */
+  /**
+   * This reader doesn't copy values, because each transaction is applied before the scan reuses its
+   * buffer.
+   */
   readonly #reader: Reader = new Reader(undefined, ANY_FIELD, true)
   readonly #ahead: LookAhead
   #txns = 0
@@ -295,7 +304,8 @@ class Replay {
     }
     const { database } = this.#base
     const previous = database.lastZxid
-    // An equal zxid means the same transaction. Applying an older one again would undo newer ones.
+    // Skip records that the database already has. An equal zxid means the same transaction.
+    // Applying an older one again would undo newer ones.
     if (record.zxid <= previous) return true
     if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)
@@ -421,8 +431,9 @@ async function startEmpty(options: RecoveryOptions, isMarkedNew: boolean): Promi
 }
 
 /**
- * Writes the snapshot with which the files begin: of an empty database, or of a received one. It
- * states no digest, because a received tree may show traces of transactions that arrive later.
+ * Writes the first snapshot of a data directory, either of an empty database or of one that was
+ * received from a leader. The snapshot contains no digest, because a received tree may already
+ * include changes from transactions that arrive later.
  */
 export function writeBase(
   options: RecoveryOptions,

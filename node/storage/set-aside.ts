@@ -1,9 +1,10 @@
 /**
- * Keeps a copy of data that the ensemble doesn't have, before it is truncated or replaced.
- * `set-aside/<time>` beside `version-2` is a data directory of its own, on which a standalone
- * member can start (quorum-lost.md#set-aside-data). If logs have a volume of their own, they stay
- * there, in a folder of the same name. Only an administrator removes a complete folder: it may be
- * the only copy of acknowledged writes.
+ * Keeps a copy of data that the ensemble doesn't have, before it is truncated or replaced. The copy
+ * goes to `set-aside/<time>`, next to `version-2`. It is a complete data directory, on which a
+ * standalone member can start (quorum-lost.md#set-aside-data). If the transaction logs are on a
+ * separate volume, their copies stay on that volume, in a folder of the same name. The member never
+ * removes a complete copy, because it may be the only copy of acknowledged writes. An administrator
+ * has to do that.
  */
 
 import { isSameBytes } from '../../lib/base/bytes.ts'
@@ -34,8 +35,8 @@ interface Place {
 
 /**
  * Sets the current data aside, and resolves when the copy is durable. No log or snapshot may be
- * written meanwhile. Rejects with StorageError when a disk operation fails: then nothing is kept,
- * and nothing may be truncated.
+ * written meanwhile. Rejects with StorageError if a disk operation fails. In that case there is no
+ * copy, so the caller must not truncate anything.
  */
 export async function setAside(options: RecoveryOptions, reason: string): Promise<void> {
   const { disk, dirs, log } = options
@@ -75,7 +76,7 @@ export async function listSetAside(disk: Disk, { snapshots, logs }: DataDirs): P
   return [...paths.keys()].sort().map(name => paths.get(name)!)
 }
 
-/** The directory for the folders, beside a `version-2`. */
+/** Returns the path of the `set-aside` directory that is next to the `version-2` folder `dir`. */
 function under(dir: string): string {
   return `${dir.slice(0, dir.lastIndexOf('/'))}/${FOLDER}`
 }
@@ -142,7 +143,7 @@ async function keep(disk: Disk, { dir, under, files }: Place, name: string): Pro
  */
 async function holdsAll(disk: Disk, places: readonly Place[], name: string): Promise<boolean> {
   for (const { under, files } of places) {
-    // Two histories are most likely to differ in the newest log.
+    // Compare the newest files first, because two histories are most likely to differ there.
     for (const file of [...files].reverse()) {
       if (!(await isSameFile(disk, file.path, `${under}/${name}/version-2/${file.name}`)))
         return false

@@ -1,8 +1,8 @@
 /**
  * The names of the small files that zkcluster keeps in addition to Apache's. Apache ignores them,
- * and a member starts without them. They are not merged, because they differ in durability and
- * because earlier releases read them after a rollback. disk.md "Files of zkcluster" has their
- * formats.
+ * and a member starts without them. They are separate files because each needs a different degree
+ * of durability, and because earlier releases read them after a rollback.
+ * disk.md "Files of zkcluster" has their formats.
  */
 
 /**
@@ -14,7 +14,7 @@ export const RECORD_FILES = {
   ensemble: 'ensembleId',
   /** Overwritten in place about once a second. The first value of each epoch is synced. */
   committed: 'lastCommitted',
-  /** Replaced atomically. Only a recovery waits for that write. */
+  /** Replaced atomically. Only a recovery from a lost quorum waits for that write. */
   lineage: 'lineage',
   /** Created atomically when transactions are lost, and removed when a leader has sent them. */
   incomplete: 'incomplete',
@@ -24,7 +24,7 @@ export const RECORD_FILES = {
 export const LOCAL_FILES = {
   /** Replaced atomically. It has no effect without `incomplete`. */
   hole: 'hole',
-  /** Overwritten in place by a standalone server, and synced when that starts and stops. */
+  /** Overwritten in place by a standalone server. It is synced when the server starts and stops. */
   lastLogged: 'lastLogged',
   /** Replaced atomically at a start, if the log has moved. */
   logLocation: 'logLocation',

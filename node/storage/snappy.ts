@@ -103,7 +103,10 @@ function writeLiteral(
   return to + length
 }
 
-/** Writes copies with an offset of two bytes; a block is 32 KiB, so no copy is further away. */
+/**
+ * Writes a back-reference with a two-byte offset. That is always enough, because a block has only
+ * 32 KiB.
+ */
 function writeCopy(out: Uint8Array, at: number, offset: number, length: number): number {
   let to = at
   let left = length

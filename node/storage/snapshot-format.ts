@@ -35,8 +35,8 @@ export const SNAPPY_MAGIC: readonly number[] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x
 export const GZIP_MAGIC = [0x1f, 0x8b] as const
 
 /**
- * The point from which the tree is exact, which is the last transaction at the time the digest was
- * written.
+ * The digest in a snapshot, and the zxid at which it was taken. Once the log is replayed up to that
+ * zxid, the tree must match the digest.
  */
 export interface DigestPoint {
   readonly zxid: Zxid
@@ -82,8 +82,9 @@ export function writeTrailer(writer: Writer, sum: number, trailer: SnapshotTrail
 }
 
 /**
- * The size limit of a field, which is larger than any realistic jute.maxbuffer. Most damaged
- * lengths exceed it, and are found before the parser has collected that many bytes.
+ * The size limit of a field, which is larger than any realistic jute.maxbuffer. Most damaged length
+ * fields exceed this limit, so the parser notices the damage without first buffering that many
+ * bytes.
  */
 const SNAPSHOT_FIELD_BYTES_MAX: number = 256 << 20
 

@@ -10,13 +10,15 @@ import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
 /**
- * The newest snapshot needs the log file in which it began, and the next one. Scripts that keep the
- * newest few files of each kind rely on that.
+ * The most log files that a start from the newest snapshot should need: the file in which the
+ * snapshot began, and the next one. Scripts that keep only the newest few snapshots and logs rely
+ * on this limit.
  */
 const LOGS_PER_SNAPSHOT_MAX = 2
 
 /**
- * The size from which a snapshot must wait for its turn. A smaller one is written almost instantly.
+ * A snapshot of at least this size waits for its turn, so that members don't all write at once. A
+ * smaller one is written almost instantly.
  */
 const TURN_FROM_BYTES: number = 8 << 20
 /** The longest wait for a turn, so that one member's hanging snapshot can't block the others. */
@@ -29,12 +31,17 @@ const TURN_WAIT_MAX_MS = 600_000
 const SHRUNK_PART: number = 1 / 4
 const SHRUNK_BYTES: number = 32 << 20
 
-/** How often a requested snapshot is attempted while a lot of data is changing. */
+/**
+ * How many times `take` tries to write a snapshot, if it keeps failing because too much data
+ * changes meanwhile.
+ */
 const ATTEMPTS_MAX = 3
 
 /** Keeps a majority of the voters from writing snapshots at the same time. */
 export interface SnapshotTurn {
-  /** Whether this member may write now. If not, `startIfNeeded` is called when it may. */
+  /**
+   * Whether this member may write a snapshot now. If not, `startIfNeeded` is called when it may.
+   */
   ask(): boolean
   /** Gives up the turn, because the snapshot has ended or is no longer wanted. */
   end(): void
@@ -57,8 +64,8 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly random: Random
   readonly log: Log
   /**
-   * False while the tree may show transactions newer than its zxid: after a SNAP, until the member
-   * is synchronised.
+   * Returns false while the tree may contain changes that are newer than its zxid. That is the case
+   * after a SNAP, until the member is synchronised.
    */
   readonly isExact: () => boolean
   /** The snapshot that was loaded at the start, or null if there was none. */
@@ -74,7 +81,9 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly onError: () => void
   /** Called when the log must continue in a new file. */
   readonly onRoll: () => void
-  /** Resolves when everything that the tree shows is in the log (`SnapshotOptions`). */
+  /**
+   * Resolves when every change in the tree is also in the transaction log (see `SnapshotOptions`).
+   */
   readonly untilLogged: () => Promise<void>
   readonly spareBytes?: (() => number) | undefined
   /** Coordinates snapshots with the other members. Absent on a standalone server. */
@@ -87,8 +96,8 @@ export class SnapshotKeeper {
   readonly #schedule: SnapshotSchedule
   #removal: Promise<unknown> | undefined = undefined
   /**
-   * True while files may be truncated, which lasts until an entry is appended or a role has
-   * settled.
+   * True while a truncation may be changing the files. It is set by `abandon`, and cleared by the
+   * next append or by `resume`.
    */
   #isQuiet = false
   #running: SnapshotWrite | undefined = undefined
@@ -102,23 +111,26 @@ export class SnapshotKeeper {
   /** True if enough has been logged for a snapshot, which may still be waiting for its turn. */
   #isDue = false
   /**
-   * Whether the next snapshot is still rather than fuzzy. The two kinds fail under different loads,
-   * so they alternate after `TooManyChanges`.
+   * Whether the next snapshot shows the tree at a single moment (`isStill`), instead of being
+   * fuzzy. The two kinds fail under different loads, so they alternate after `TooManyChanges`.
    */
   #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
   /**
-   * The zxid at which the log was reopened. The next entry starts a new file, although no snapshot
-   * was taken.
+   * The zxid at which the transaction log was reopened. The next entry starts a new file, although
+   * no snapshot was taken.
    */
   #reopenedAt: Zxid | undefined = undefined
-  /** This much log makes a snapshot due, regardless of the size of the tree. */
+  /**
+   * A snapshot is due once this many bytes have been logged, regardless of the size of the tree.
+   */
   logMaxBytes: number = Number.POSITIVE_INFINITY
   /** Bytes of entries since the last snapshot was begun. */
   #loggedBytes = 0
   /**
-   * This member's share of `logMaxBytes`, between a half and all of it. Members of an ensemble log
-   * the same entries, and must not all write a snapshot at the same time.
+   * The random fraction of `logMaxBytes`, between 0.5 and 1, at which this member takes its
+   * snapshot. It is random because all members log the same entries, and would otherwise write
+   * their snapshots at the same time.
    */
   #share: number
   /** Entries since `#last` was begun, including those that the last start replayed. */
@@ -157,11 +169,11 @@ export class SnapshotKeeper {
   /**
    * Counts an appended transaction, and starts a snapshot if one is due. For a large tree, the
    * snapshot waits until the log has grown to the size of the tree. Otherwise a busy member would
-   * write the same znodes again and again, and replaying the log takes no longer than reading the
-   * snapshot.
+   * write the same znodes again and again. Waiting is cheap, because replaying a log of that size
+   * takes no longer than reading the snapshot.
    *
-   * The log is rolled when the snapshot is complete. So one that waits, fails or is cancelled adds
-   * no log file.
+   * A new log file is started only when the snapshot is complete. So a snapshot that waits, fails
+   * or is cancelled adds no log file.
    */
   appended(entryBytes: number): void {
     this.#isQuiet = false
@@ -187,9 +199,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Requires a snapshot after the tree has shrunk. Call this regularly. A start needs memory for
-   * the largest tree since the last snapshot, so without a new one, the memory limit couldn't be
-   * lowered after a large deletion.
+   * Requires a snapshot after the tree has shrunk. Call this regularly. A start replays the log
+   * from the last snapshot, so it needs memory for the largest tree since that snapshot. Without a
+   * new snapshot, the memory limit couldn't be lowered after a large deletion.
    */
   checkSize(): void {
     const { isStandIn, tree } = this.#options.database()
@@ -215,7 +227,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Requires a snapshot if the newest one would need too many log files once the new file exists.
+   * Requires a new snapshot if, with the log file that is about to be created, the newest snapshot
+   * would need more than `LOGS_PER_SNAPSHOT_MAX` log files.
    */
   async #oweForLogs(reopenedAt: Zxid): Promise<void> {
     this.#reopenedAt = undefined
@@ -239,10 +252,11 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Starts a snapshot that is due or required, if it is this member's turn. One is required after a
-   * start that had much to replay, so that the next start has less. If a change of roles cancels
-   * it, the next role starts it again. It waits until the tree is exact, because only then can the
-   * snapshot include the digest that lets a later start detect a hole after it.
+   * Starts a snapshot that is due or required, if it is this member's turn. A snapshot is required
+   * after a start that had much to replay, so that the next start has less. If a change of roles
+   * cancels it, the next role starts it again. A required snapshot waits until `isExact` is true,
+   * because only then can it include a digest. A later start needs that digest to detect missing
+   * transactions after the snapshot.
    */
   startIfNeeded(): void {
     const isDue = this.#isDue
@@ -280,8 +294,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Runs `work`, which removes files that are no longer needed. While files are being truncated it
-   * returns undefined instead, because the truncation might need them.
+   * Runs `work`, which removes files that are no longer needed. While files are being truncated, it
+   * skips `work` and returns undefined, because the truncation might need the old files.
    */
   async remove<T>(work: () => Promise<T>): Promise<T | undefined> {
     if (this.#isQuiet || this.#removal !== undefined) return undefined
@@ -294,7 +308,10 @@ export class SnapshotKeeper {
     }
   }
 
-  /** Records that the truncation is over, even if nothing is appended for a long time. */
+  /**
+   * Records that the truncation is over. Otherwise only the next append would show that, which may
+   * take a long time.
+   */
   resume(): void {
     this.#isQuiet = false
   }
@@ -305,7 +322,8 @@ export class SnapshotKeeper {
     this.#isRequired ||= this.#isDue
     this.#isDue = false
     await this.#removal?.catch(() => undefined)
-    // A caller of `take` that waited for this snapshot starts its own at once.
+    // Loop, because a caller of `take` that was waiting for the cancelled snapshot immediately
+    // starts another one.
     while (this.#running !== undefined) {
       this.#running.cancel()
       await this.#running.done.catch(() => undefined)

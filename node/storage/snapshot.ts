@@ -40,8 +40,9 @@ interface SnapshotOptions {
   readonly compression: Compression
   readonly timers: Timers
   /**
-   * False while the tree shows traces of transactions newer than its zxid, that is from a SNAP
-   * until those transactions have arrived. Then the snapshot must not state a digest. Default true.
+   * False while the tree may contain changes that are newer than its zxid. That is the case after a
+   * SNAP, until the transactions of those changes have arrived. If false, the snapshot contains no
+   * digest. Default true.
    */
   readonly exact?: boolean
   /** See the key in config/keys/storage.ts; default true. */
@@ -52,8 +53,9 @@ interface SnapshotOptions {
    */
   readonly isStill?: boolean
   /**
-   * Resolves when everything that the tree shows is in the log. A log that ends before its newest
-   * snapshot has a gap that no older snapshot can bridge. Leave it out if there is no log.
+   * Resolves when every change in the tree is also in the transaction log. The snapshot gets its
+   * final name only then. Otherwise a crash could leave a log that ends before the newest snapshot,
+   * and a start from an older snapshot would find a gap. Leave it out if there is no log.
    */
   readonly untilLogged?: () => Promise<void>
   /**
@@ -61,7 +63,10 @@ interface SnapshotOptions {
    * limit.
    */
   readonly spareBytes?: (() => number) | undefined
-  /** Bytes of one slice of work; the default takes a few milliseconds. */
+  /**
+   * How many bytes are serialised between two turns of the event loop. The default takes a few
+   * milliseconds.
+   */
   readonly chunkBytes?: number
   /** Called after each slice has been written. */
   readonly onProgress?: (() => void) | undefined
@@ -76,9 +81,9 @@ export class SnapshotCancelled extends Error {
 }
 
 /**
- * Thrown when the changes during a snapshot wouldn't fit into memory. For a still snapshot, the
- * member must keep their old values while it writes. For a fuzzy one, the next start must hold
- * their newer values while it replays the log.
+ * Thrown when the changes during a snapshot wouldn't fit into memory. With `isStill`, the member
+ * must keep the old values of changed znodes in memory while it writes. With a fuzzy snapshot, the
+ * next start must hold their newer values in memory while it replays the log.
  */
 export class TooManyChanges extends SnapshotCancelled {
   override readonly message =
@@ -86,21 +91,22 @@ export class TooManyChanges extends SnapshotCancelled {
 }
 
 /**
- * A snapshot being written. Unless `isStill` is set it is fuzzy: it is named after the zxid at the
- * moment of `startSnapshot`, while the tree keeps changing between slices of a few milliseconds.
+ * A snapshot being written. Unless `isStill` is set, the snapshot is fuzzy. It is named after the
+ * zxid at the moment of `startSnapshot`, but it is written in slices of a few milliseconds, and the
+ * tree keeps changing between them.
  */
 export interface SnapshotWrite {
   readonly zxid: Zxid
   /**
    * Resolves when the file and its directory entry are durable. Apache syncs a snapshot only after
-   * a SNAP, so a power loss can leave a log without its base (ZOOKEEPER-2872). Rejects with
-   * StorageError or SnapshotCancelled. The member can continue to serve, since its log is complete
-   * without the snapshot (ZOOKEEPER-3082).
+   * a SNAP, so a power loss can leave a log without the snapshot that it builds on
+   * (ZOOKEEPER-2872). Rejects with StorageError or SnapshotCancelled. The member can continue to
+   * serve after such a failure, since its log is complete without the snapshot (ZOOKEEPER-3082).
    */
   readonly done: Promise<SnapshotFile>
   /**
-   * Cancels the snapshot; `done` then rejects soon. Await it before files are truncated or a role
-   * begins.
+   * Cancels the snapshot; `done` then rejects soon. Wait for `done` before files are truncated or
+   * the member takes a new role.
    */
   cancel(): void
 }
@@ -112,8 +118,8 @@ export interface SnapshotWrite {
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
-  // Allow a third of the spare memory, because saved records sit in a buffer that doubles, and are
-  // then copied into a chunk.
+  // The old values of changed znodes may use only a third of the spare memory. They are saved in a
+  // buffer that grows by doubling, and are then copied once more into a chunk.
   const savedMaxBytes = options.spareBytes && options.spareBytes() / 3
   const tree = new TreeWriter(database, { chunkBytes, isStill, savedMaxBytes })
   const ofNow = isStill === true ? trailerOf(options) : undefined
@@ -177,7 +183,8 @@ async function writeStream(
     spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
     if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
-    // Written in the same turn as the tree's last chunk: from this zxid on the tree is exact.
+    // Build the trailer in the same turn of the event loop as the last chunk. Its zxid is then the
+    // one from which a replayed tree matches the digest.
     if (tree.ended) writeTrailer(tail, sum, trailer())
     await sink.write(chunk)
     if (control.cancelled) throw new SnapshotCancelled()
@@ -285,8 +292,9 @@ export async function unnamedSource(
 
 /**
  * Fills an empty database from an uncompressed snapshot stream and checks all seals. The
- * AdminServer's restore uses it, too. The caller sets `lastZxid`, because it knows whether the
- * file's name or the trailer counts. Rejects with JuteError; the database is unusable then.
+ * AdminServer's restore uses it, too. The caller sets `lastZxid`, because only the caller knows
+ * whether to take it from the file's name or from the trailer. Rejects with JuteError; the database
+ * is unusable then.
  */
 export async function readSnapshot(
   source: ByteSource,

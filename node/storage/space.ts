@@ -13,8 +13,8 @@ export interface VolumeSpace {
 }
 
 /**
- * Returns the free space below which writes are refused. The reserve is for what cannot be refused:
- * sessions that begin and end, and transactions in flight.
+ * Returns the free space below which writes are refused. This reserve is kept for what cannot be
+ * refused: opening and closing sessions, and transactions that are already in flight.
  */
 export function writeReserve(sizeBytes: number): number {
   return Math.min(sizeBytes / 16, 128 * MIB)
@@ -22,15 +22,16 @@ export function writeReserve(sizeBytes: number): number {
 
 /**
  * The size of the ballast file, which is removed when other files have filled the disk completely.
- * Then sessions can still begin and end, without which no client could read.
+ * The freed space lets the member keep logging sessions that open and close. Without a session, a
+ * client couldn't even read.
  */
 export function ballastBytes(sizeBytes: number): number {
   return Math.floor(writeReserve(sizeBytes) / 32)
 }
 
 /**
- * Space that a snapshot must leave free: a member can serve without a snapshot, and purges when
- * this limit is reached.
+ * Returns the space that a snapshot must leave free. A member can serve without a new snapshot, so
+ * it purges old files when it reaches this limit.
  */
 export function snapshotReserve(sizeBytes: number): number {
   return Math.max(2 * writeReserve(sizeBytes), 16 * MIB)

@@ -1,7 +1,7 @@
 /**
- * The part of a snapshot that also travels as SNAP (disk.md "Snapshot layout", quorum.md "DIFF,
- * TRUNC or SNAP"): sessions, ACL lists, znodes, "/". Written in chunks while the tree changes, read
- * from chunks of any size.
+ * The part of a snapshot that a leader also sends as SNAP (disk.md "Snapshot layout",
+ * quorum.md "DIFF, TRUNC or SNAP"): sessions, ACL lists, znodes, and a final "/". It is written in
+ * chunks while the tree changes, and can be read from chunks of any size.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { counterOf, epochOf, type SessionId, sessionId } from '../../lib/wire/ids.ts'
@@ -15,8 +15,8 @@ import { readSnapshotNode, writeSnapshotNode } from '../tree/snapshot-node.ts'
 import { StillScan } from '../tree/still-scan.ts'
 
 /**
- * The size of a chunk. Producing one takes a few milliseconds, which is all the work between two
- * turns of the event loop.
+ * The size of a chunk. One chunk is produced per turn of the event loop, which takes a few
+ * milliseconds.
  */
 const TREE_CHUNK_BYTES: number = 256 << 10
 /** Size of aclId and StatPersisted, which follow path and data. */
@@ -34,17 +34,22 @@ interface TreeWriterOptions {
    * be copied first.
    */
   readonly isStill?: boolean | undefined
-  /** The memory limit for those copies. See `hasOverflowed`. */
+  /**
+   * The memory limit for the copies of changed znodes that `isStill` needs. See `hasOverflowed`.
+   */
   readonly savedMaxBytes?: number | undefined
 }
 
 /**
  * Serialises a database that keeps changing. Sessions and ACL lists are taken at construction.
  * Every znode is written as it is when its chunk is made, unless `isStill`. Call `close` at the end
- * or when giving up, else freed znode ids are never used again.
+ * or when giving up. Until then, the tree doesn't reuse the ids of deleted znodes.
  */
 export class TreeWriter {
-  /** The memory of the znodes that were written with a value from after the construction. */
+  /**
+   * The total memory size of the znodes that changed after this writer was created, and were
+   * written with their newer value.
+   */
   newerBytes = 0
   readonly #epoch: number
   readonly #counter: number
@@ -76,8 +81,8 @@ export class TreeWriter {
   }
 
   /**
-   * True if the copies would have needed too much memory, so that the chunks no longer show a
-   * single moment.
+   * True if the copies of changed znodes (see `isStill`) would have needed too much memory. The
+   * chunks then no longer show the tree at a single moment.
    */
   get hasOverflowed(): boolean {
     return this.#still?.hasOverflowed === true
@@ -122,8 +127,8 @@ export class TreeWriter {
     for (let id = ROOT; id !== -1; ) {
       if (still === undefined) this.#writeAsItIs(id)
       else still.visit(writer, id)
-      // Choose the next znode now. Later the first child of this one may be new, while the bytes
-      // written for this one do not include that child.
+      // Choose the next znode before yielding. Afterwards, this znode might have a new first child,
+      // which the bytes that were just written for it don't account for.
       id = tree.nextInScan(id)
       if (writer.length < this.#chunkBytes) continue
       yield
@@ -249,8 +254,8 @@ export class TreeParser {
   }
 
   /**
-   * Returns a reused buffer. A new array for each chunk would make the kernel supply as many fresh
-   * pages as the whole tree has.
+   * Returns a reused buffer. With a new array for each chunk, the kernel would have to supply fresh
+   * memory pages for the size of the whole tree.
    */
   #bufferFor(length: number): Uint8Array {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)

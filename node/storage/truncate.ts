@@ -1,8 +1,9 @@
 /**
  * Truncates the history after a zxid, as a leader demands with TRUNC (disk.md "Truncation"). It
- * differs from Apache where Apache loses or resurrects transactions. The target must be reached
- * exactly, and nothing is changed before that is proven. Snapshots with newer transactions go too
- * (ZOOKEEPER-4837). Files are removed newest first, and every step is made durable.
+ * differs from Apache where Apache loses or resurrects transactions. The files must lead to exactly
+ * the target zxid, and nothing is changed before that has been checked. Snapshots that contain
+ * newer transactions are removed too (ZOOKEEPER-4837). Files are removed newest first, and every
+ * step is made durable.
  */
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { listLogs, listSnapshots } from './file-names.ts'
@@ -21,10 +22,10 @@ import { LOG_HEADER_BYTES } from './txn-log.ts'
 
 /**
  * Truncates log and snapshots after `target` and returns the database as it was then. Log and
- * snapshot writers must be closed. Rejects with StorageError `truncate` when the files do not lead
- * to exactly `target`: then nothing was changed and only a SNAP helps. Rejects with `io` when a
- * disk operation fails: the member must stop, and may try again after a restart. `beforeCut` runs
- * once the truncation is certain.
+ * snapshot writers must be closed. Rejects with StorageError `truncate` if the files do not lead to
+ * exactly `target`. In that case nothing was changed, and the member needs a SNAP from the leader.
+ * Rejects with `io` when a disk operation fails: the member must stop, and may try again after a
+ * restart. `beforeCut` runs after the checks have passed, and before any file is cut.
  */
 export async function truncate(
   options: RecoveryOptions,
@@ -44,7 +45,7 @@ export async function truncate(
   return recovered
 }
 
-/** Removes the snapshots that show traces of transactions newer than `target`. */
+/** Removes the snapshots that may contain changes from transactions newer than `target`. */
 export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxid): Promise<void> {
   const { disk, dirs, compression } = options
   let removed = false
@@ -63,7 +64,7 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
   if (removed) await disk.syncDir(dirs.snapshots)
 }
 
-/** `cut` is the position of the first record that is newer than the target. */
+/** Cuts off the log from `cut`, which is the position of the first record to remove. */
 export async function cutLogs(options: RecoveryOptions, cut: LogPosition): Promise<void> {
   const { disk, dirs } = options
   const whole = cut.offset <= LOG_HEADER_BYTES

@@ -3,8 +3,8 @@
  * bytes, records of {long adler32, int length, entry, 0x42} and zeros up to the preallocated size.
  *
  * Reading is stricter than Apache's in one point: bytes after the end of a file's records are never
- * skipped silently. Apache takes zeros or a torn record anywhere for the end of the file and
- * continues with the next file, so zeroing twelve bytes loses everything after them.
+ * skipped silently. Apache treats zeros or an incomplete record anywhere as the end of the file,
+ * and continues with the next file. So twelve zeroed bytes make it lose the rest of that file.
  */
 
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
@@ -29,14 +29,19 @@ export function writeLogHeader(writer: Writer): void {
   writer.int(LOG_MAGIC).int(LOG_VERSION).long(0n)
 }
 
-/** Begins a record. The entry follows, then `endRecord` with the returned mark. */
+/**
+ * Begins a record. The caller then writes the entry, and passes the returned mark to `endRecord`.
+ */
 export function beginRecord(writer: Writer): number {
   const mark = writer.reserve(RECORD_HEAD_BYTES)
   writer.length = mark + RECORD_HEAD_BYTES
   return mark
 }
 
-/** Fills in checksum and length, writes the end byte; returns the bytes of the entry. */
+/**
+ * Completes a record: fills in its checksum and length, and writes the end byte. Returns the size
+ * of the entry in bytes.
+ */
 export function endRecord(writer: Writer, mark: number): number {
   const start = mark + RECORD_HEAD_BYTES
   const length = writer.length - start
@@ -97,14 +102,17 @@ interface ScanResult {
 /**
  * Visits the records with zxid >= from in the order of the files (disk.md "End of a log"). A log
  * that is being written can be read up to its last durable record. The visitor must stop there,
- * because the next write may be incomplete. Rejects with StorageError `corrupt` for what Apache
- * calls fatal, and for bytes after the end of the records.
+ * because the next write may be incomplete. Rejects with StorageError `corrupt` for damage that
+ * Apache also treats as fatal, and for bytes after the end of the records.
  */
 export function scanLogs(options: ScanOptions): Promise<ScanResult> {
   return new LogScan(options).run()
 }
 
-/** A scan that its visitor can stop. It continues with the record at which it was stopped. */
+/**
+ * A scan that its visitor can stop. The next `run` continues with the record at which the scan was
+ * stopped.
+ */
 export class LogScan {
   readonly #options: ScanOptions
   #scan: FileScan | undefined = undefined
@@ -189,7 +197,8 @@ export class FileScan {
   async run(last: boolean): Promise<FileEnd> {
     this.#size = (await this.#disk.size(this.file.path)) ?? 0
     if (this.#isOpen) {
-      // The scan was stopped here: the bytes after this position may have been written since.
+      // A stopped scan is resuming. Drop the buffered bytes, because more of the file may have been
+      // written since they were read.
       this.#window = this.#window.subarray(0, 0)
       return this.#records()
     }
@@ -223,7 +232,8 @@ export class FileScan {
       if (!this.#holds(at, RECORD_HEAD_BYTES)) await this.#load(at, RECORD_HEAD_BYTES)
       const length = this.#view.getInt32(at - this.#base + 8)
       if (length === 0) return this.#endOfRecords('end', at + RECORD_HEAD_BYTES)
-      // No upper limit: acked entries must stay readable, whatever limits the member has now.
+      // The length has no upper limit, because acknowledged entries must stay readable even if the
+      // member's limits have been lowered.
       if (length < 0) throw this.#corrupt(at, `unreasonable length ${length}`)
       const next = at + RECORD_HEAD_BYTES + length + 1
       if (next > this.#size) return this.#tornRecord(at, this.#size)
@@ -280,8 +290,8 @@ export class FileScan {
   }
 
   async #endOfRecords(end: 'end' | 'torn', behind: number): Promise<FileEnd> {
-    // A write that a crash tore leaves zeros up to the end of the file. Any other bytes after the
-    // end were once written, synced and perhaps acked.
+    // If a crash interrupted the last write, only zeros follow it. Any other bytes after the end of
+    // the records were once written and synced, and may have been acknowledged.
     if (await this.#zerosFrom(behind)) return end
     throw this.#corrupt(this.position, 'the records end here, but more data follows')
   }
@@ -328,7 +338,7 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
   if (at >= bytes.length) return true
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
-  // The long loop comes last: code after it would deoptimise every call.
+  // Keep the long loop last. Any code after it would make V8 deoptimise the function on every call.
   for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   return true
 }

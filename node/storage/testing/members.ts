@@ -1,4 +1,7 @@
-/** Disks of members with a history, and power losses at any moment of an operation. */
+/**
+ * Test helpers that build the disk of a member with some history, and that simulate a power loss at
+ * every step of an operation.
+ */
 import { counterOf, epochOf, makeZxid, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { createRecord } from '../../../lib/wire/records/create.ts'
@@ -17,8 +20,8 @@ export interface Past {
   readonly rolls: readonly Zxid[]
   readonly snapshots: readonly Zxid[]
   /**
-   * The digest that a transaction records, given the digest of the tree; absent: digests are
-   * disabled.
+   * Returns the digest that a transaction records, given the real digest of the tree. If this is
+   * absent, digests are disabled.
    */
   readonly digestAt?: (id: Zxid, digest: bigint) => bigint
 }

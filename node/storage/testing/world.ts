@@ -1,5 +1,6 @@
 /**
- * Shared by the tests of this folder. In their timers `soon` is a microtask, and time stands still.
+ * Helpers that the storage tests share. With their fake timers, `soon` runs as a microtask, and
+ * time stands still.
  */
 import type { Clock, Log, LogValue, Timers } from '../../../lib/base/ports.ts'
 import { type SessionId, sessionId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
