@@ -4,19 +4,24 @@
 export const ADLER_START = 1
 
 const BASE = 65_521
-/** How many bytes are summed before the modulo is taken. Both sums stay below 2^30 that long. */
+/**
+ * How many bytes are summed before the modulo is taken. Within that many bytes, both sums stay
+ * below 2^30.
+ */
 const RUN_BYTES = 2048
 const STEP_BYTES = 16
 /** A mask that selects two bytes of a word, each in its own 16-bit lane. */
 const LANES = 0xff00ff
 /**
- * The size from which a DataView pays off. For fewer bytes, creating one costs more than it saves.
+ * The minimum number of bytes for which we use a DataView. For fewer bytes, creating the view costs
+ * more than it saves.
  */
 const VIEW_FROM_BYTES = 64
 
 /**
- * The checksum after bytes[start, end), as an unsigned 32-bit number. `before` is the checksum of
- * the bytes before them. `view`, if available, covers the same bytes.
+ * Continues a checksum over bytes[start, end), and returns it as an unsigned 32-bit number.
+ * `before` is the checksum of all earlier bytes. If the caller already has a DataView of `bytes`,
+ * it can pass that as `view`.
  */
 export function adler32(
   before: number,
@@ -31,7 +36,9 @@ export function adler32(
   return byBytes(byWords(before, words, start, wordsEnd), bytes, wordsEnd, end)
 }
 
-/** Sums byte by byte. It gets at most VIEW_FROM_BYTES bytes, so the sums stay small integers. */
+/**
+ * Sums byte by byte. Callers pass at most VIEW_FROM_BYTES bytes, so the sums stay small integers.
+ */
 function byBytes(before: number, bytes: Uint8Array, start: number, end: number): number {
   let a = before & 0xffff
   let b = before >>> 16

@@ -21,7 +21,7 @@ const TIMES = [
   ['minutes', 60_000],
 ] as const
 
-/** Formats a time in the largest unit of which there are at least two. */
+/** Formats a duration in the largest unit that gives a number of at least 2, as in `36 hours`. */
 export function shownTime(ms: number): string {
   const [unit, unitMs] = TIMES.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1000]
   return `${shownCount(Math.max(2, ms / unitMs))} ${unit}`

@@ -58,7 +58,10 @@ function sessionText(session: bigint): string {
   return `0x${BigInt.asUintN(64, session).toString(16)}`
 }
 
-/** Replaces tabs and line ends by spaces, so that a path cannot forge fields or lines. */
+/**
+ * Replaces tabs and line ends with spaces, so that a client can't forge fields or lines in the
+ * audit log by putting them into a path.
+ */
 function oneLine(text: string): string {
   return text.replace(/[\t\r\n]/g, ' ')
 }

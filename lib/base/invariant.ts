@@ -12,9 +12,9 @@ export class InvariantError extends Error {
 }
 
 /**
- * Asserts an invariant, in production too. `what` is a constant text with the fact that must hold.
- * On hot paths call `failInvariant` in the failing branch instead: then the closure is not created
- * in the normal case.
+ * Asserts an invariant, in production too. `what` is a constant text that states the fact that must
+ * hold. On hot paths, test the condition yourself and call `failInvariant` if it fails, which
+ * avoids creating the `facts` closure on every call.
  */
 export function invariant(ok: boolean, what: string, facts?: () => object): asserts ok {
   if (!ok) failInvariant(what, facts?.())

@@ -3,8 +3,9 @@
  */
 
 /**
- * Formats a number like Java's `Double.toString`, with at least one digit after the point, and in
- * scientific notation from 1.0E7 and below 0.001 (`0.0`, `1.3847552E7`, `NaN`).
+ * Formats a number like Java's `Double.toString`: `0.0`, `1.3847552E7`, `NaN`. There is at least
+ * one digit after the point. Values of 1.0E7 or more, and values below 0.001, use scientific
+ * notation.
  */
 export function javaDouble(value: number): string {
   if (Number.isNaN(value)) return 'NaN'
@@ -28,7 +29,8 @@ export function javaDouble(value: number): string {
 export function fourDecimals(value: number): number {
   const scaled = value * 10_000
   const floor = Math.floor(scaled)
-  // Only an exact half is rounded to even, not a product that merely rounds to a half.
+  // Round to even only if `value` is exactly halfway. `scaled` may also end in .5 because of a
+  // rounding error in the multiplication.
   const isHalf = scaled - floor === 0.5 && (floor + 0.5) / 10_000 === value
   if (isHalf) return (floor % 2 === 0 ? floor : floor + 1) / 10_000
   return Math.round(scaled) / 10_000

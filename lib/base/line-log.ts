@@ -19,19 +19,21 @@ export function parseLogLevel(text: string): LogLevel | undefined {
 interface LogOptions {
   readonly level: LogLevel
   readonly isTerminal: boolean
-  /** Lines begin with their priority, which systemd's journal reads and removes. */
+  /**
+   * If true, each line begins with its syslog priority, which systemd's journal reads and removes.
+   */
   readonly isJournal?: boolean
-  /** Gets one line, including its line end. */
+  /** Receives each line, including its line end. */
   readonly write: (line: string) => void
   /** The present time in milliseconds since 1970. */
   readonly wallMs: () => number
-  /** Facts in every line, such as `myid`. */
+  /** Fields that are added to every line, such as `myid`. */
   readonly facts: Facts
 }
 
 /**
- * Keys that every JSON line has. A field of an event with the same name is renamed with an
- * underscore.
+ * Keys that every JSON line has. If an event has a field with one of these names, the field gets a
+ * leading underscore.
  */
 const RESERVED: ReadonlySet<string> = new Set(['ts', 'level', 'event'])
 

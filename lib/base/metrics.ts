@@ -10,13 +10,14 @@ import { METRIC_KINDS, type MetricKind } from './metric-names.ts'
 type MetricName = keyof typeof METRIC_KINDS
 
 /**
- * The most keys that a set may have. Further keys are counted under `OVERFLOW_KEY`. Clients choose
- * the namespaces, and a million top-level znodes must not create a million summaries.
+ * The most keys that a set may have. Further keys are counted under `OVERFLOW_KEY`. Some keys are
+ * namespaces (the names of top-level znodes), which clients choose. A million top-level znodes must
+ * not create a million summaries.
  */
 export const KEYS_PER_SET_MAX = 1000
 /**
- * Longer keys are also counted under `OVERFLOW_KEY`. A key can be as long as a request, and `mntr`
- * prints it in many lines.
+ * Keys longer than this are counted under `OVERFLOW_KEY`. Otherwise a key could be as long as a
+ * request, and `mntr` would print it in many lines.
  */
 export const KEY_LENGTH_MAX = 256
 export const OVERFLOW_KEY = '_other'
@@ -66,7 +67,8 @@ export class GaugeSet {
 }
 
 /**
- * Values below this have a bucket each. Above it, each power of two is divided into SUB_BUCKETS.
+ * Each value below this limit has its own histogram bucket. Above the limit, the range between two
+ * powers of two is divided into SUB_BUCKETS buckets.
  */
 const EXACT_BELOW = 32
 const SUB_BUCKETS = 16
@@ -81,7 +83,10 @@ function bucketOf(value: number): number {
   return EXACT_BELOW + (octave - 5) * SUB_BUCKETS + ((value >>> (octave - 4)) & (SUB_BUCKETS - 1))
 }
 
-/** The middle of a bucket, at most 1/32 away from every value in it. */
+/**
+ * Returns the value in the middle of a bucket. It differs from any value in the bucket by at most
+ * 1/32 of that value.
+ */
 function valueOf(bucket: number): number {
   if (bucket < EXACT_BELOW) return bucket
   const above = bucket - EXACT_BELOW
@@ -121,7 +126,7 @@ export class Summary {
     this.#buckets[bucket]!++
   }
 
-  /** 0 when nothing was observed. */
+  /** The smallest observation, or 0 if nothing was observed. */
   get min(): number {
     return this.#min
   }
@@ -266,7 +271,7 @@ export type Metrics = {
 } & {
   /** All metrics, in the order in which they are printed. */
   readonly all: readonly Metric[]
-  /** Resets everything except gauges, as `srst` does with the default provider. */
+  /** Resets everything except gauges, as `srst` does with Apache's default metrics provider. */
   readonly resetAll: () => void
 }
 

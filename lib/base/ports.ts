@@ -30,13 +30,13 @@ export interface Timers {
   after(ms: number, callback: () => void): Alarm
   every(ms: number, callback: () => void): Alarm
   /**
-   * Calls back after pending I/O events, for long work that is done in slices. A callback that is
-   * requested within a callback may run in the same round.
+   * Calls back after pending I/O events, for long work that is done in slices. If one callback
+   * schedules another, both may run in the same round of the event loop.
    */
   soon(callback: () => void): void
   /**
-   * As `soon`, but a callback that is requested within a callback runs after further I/O events.
-   * Where it is absent, `after(0)` does that without a pause.
+   * Like `soon`, but if one callback schedules another, I/O events are handled between the two. In
+   * implementations without this method, `after(0)` has the same effect and adds no pause.
    */
   nextRound?(callback: () => void): void
 }
@@ -45,9 +45,15 @@ export interface Timers {
 export interface EventLoop
   extends Pick<Clock, 'monotonicMs'>,
     Required<Pick<Timers, 'soon' | 'nextRound'>> {
-  /** The CPU time of the process. With a small CPU limit, it stands still most of the time. */
+  /**
+   * The CPU time that the process has used. Under a small CPU limit, this clock stands still most
+   * of the time, because the process is throttled.
+   */
   cpuMs(): number
-  /** Grows in each round that accepts a connection on any port. More may be waiting then. */
+  /**
+   * A counter that increases in each round of the event loop in which any port accepts a
+   * connection. After such a round, more connections may be waiting.
+   */
   acceptedCount(): number
 }
 

@@ -16,12 +16,15 @@ export interface ShedRequest {
   readonly percentage: number
   /**
    * If true, sessions that own ephemeral znodes stay connected, and the percentage applies to the
-   * others.
+   * remaining sessions.
    */
   readonly exemptsOwners?: boolean
-  /** If true, a chosen connection that is never without a pending request is closed in the end. */
+  /**
+   * If true, a connection that was chosen for closing is eventually closed even if it always has a
+   * pending request.
+   */
   readonly closesBusy?: boolean
-  /** The member fails its readiness probe for this time, but keeps serving. */
+  /** The member fails its readiness probe for this many seconds, but keeps serving. */
   readonly unreadySeconds?: number
 }
 
@@ -42,14 +45,20 @@ export interface Shed {
 /** What the planner needs to know of earlier rounds. The caller stores it. */
 export interface RebalanceProgress {
   readonly rounds: number
-  /** The connections of all members before the last round, and how many it was to close. */
+  /**
+   * `total` is the number of connections on all members before the last round. `shed` is how many
+   * of them that round was meant to close.
+   */
   readonly total: number
   readonly shed: number
   /** How many rounds the planner has waited for the disconnected clients to return. */
   readonly waits: number
   /** The members that should gain clients. */
   readonly receivers?: readonly number[]
-  /** How many clients the receivers lacked when the effect was last checked. */
+  /**
+   * How many clients the receivers needed to reach the mean, when the planner last checked whether
+   * clients move.
+   */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
 }
@@ -79,21 +88,24 @@ export type RebalanceDecision =
 export const ROUND_PAUSE_MS = 3000
 
 /**
- * The multiple of the mean that a member may have. Closer to the mean, most closed connections
- * would change nothing.
+ * A member may have this many times the mean number of connections. With a limit closer to the
+ * mean, closing connections would mostly change nothing.
  */
 const TOLERATED = 1.2
 /**
- * The multiple of the mean that a round aims at. It is below the limit, because some clients return
- * to the same member.
+ * A round tries to bring an overloaded member down to this many times the mean. That is less than
+ * TOLERATED, because some clients reconnect to the same member.
  */
 const AIMED = 1.12
-/** The tolerated and the targeted multiple of the mean for a member with too few clients. */
+/**
+ * The same two factors for a member with too few clients: the lowest tolerated multiple of the
+ * mean, and the multiple that a round aims at.
+ */
 const TOLERATED_LOW = 0.75
 const AIMED_LOW = 0.8
 /**
- * If this many clients should have moved to the emptier members and none has, the clients evidently
- * can't move.
+ * The planner checks whether clients can move at all, once it expects this many to have arrived at
+ * the emptier members. If none has arrived, it gives up.
  */
 const CHECK_ARRIVALS = 8
 /** Limits for one member in one round. */
@@ -103,7 +115,7 @@ const ROUNDS_MAX = 40
 const WAITS_MAX = 4
 /** The share of all clients that may disconnect on their own between two counts. */
 const TURNOVER = 0.02
-/** A difference of fewer connections between two members isn't worth a warning. */
+/** If two members differ by fewer connections than this, the imbalance isn't worth a warning. */
 const NOTABLE_CONNECTIONS = 25
 
 export interface Spread {
@@ -113,7 +125,7 @@ export interface Spread {
   readonly limit: number
   /** If a member has fewer connections than this, all members above the mean shed some. */
   readonly floor: number
-  /** This many clients must move until no member is above the mean. */
+  /** The number of clients that must move so that no member is above the mean. */
   readonly surplus: number
 }
 
@@ -130,7 +142,7 @@ export function spreadOf(members: readonly MemberClients[]): Spread {
 
 /**
  * Plans one round. Call it again after ROUND_PAUSE_MS, with new counts of the same members, until
- * it reports the end.
+ * it returns an `outcome`.
  */
 export function planRound(
   members: readonly MemberClients[],
@@ -180,7 +192,7 @@ function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClie
   const { mean, limit, floor } = spreadOf(members)
   const least = Math.min(...members.map(each => each.connections))
   const donors = members.filter(each => each.connections > mean)
-  // Clients that the fullest members lose may be enough to fill the emptiest.
+  // The clients that the fullest members lose may already be enough to fill the emptiest members.
   const fullest = donors.filter(each => each.connections > limit)
   const excess = sumOf(fullest) - fullest.length * Math.ceil(mean * AIMED)
   const toFill = least < floor ? (mean * AIMED_LOW - least) * members.length - excess : 0
@@ -198,7 +210,7 @@ function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClie
 }
 
 function shedOf({ id, connections }: MemberClients, count: number): Shed {
-  // Apache's command takes whole numbers.
+  // Apache's `shed_connections` takes only whole percentages.
   const percentage = Math.max(1, Math.round((100 * count) / connections))
   return { id, percentage, connections: Math.round((connections * percentage) / 100) }
 }

@@ -1,6 +1,6 @@
 /**
- * A queue in a circular array, which allocates only when it grows. It has no size limit, so its
- * owner must enforce one.
+ * A queue in a circular array, which allocates only when it grows. The queue has no size limit, so
+ * its owner must enforce one.
  */
 export class Ring<T> {
   #slots: (T | undefined)[] = []
@@ -56,7 +56,8 @@ export class Ring<T> {
 const FIRST_SLOTS = 16
 
 function emptySlots<T>(length: number): (T | undefined)[] {
-  // `Array.from` takes several times as long, and every streamed reply creates rings.
+  // Use a loop, because `Array.from` takes several times as long. That matters because every
+  // streamed reply creates new rings.
   const slots: (T | undefined)[] = []
   for (let i = 0; i < length; i++) slots.push(undefined)
   return slots

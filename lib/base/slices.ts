@@ -1,16 +1,19 @@
 /** Creates long texts in slices, so that other work continues in between. */
 import type { Clock, Timers } from './ports.ts'
 
-/** The limits for one round of work, which all texts share. */
+/** The time and the number of characters that one round of work may use, for all texts together. */
 export const ROUND_MS = 4
 export const ROUND_LENGTH: number = 256 << 10
 const PIECES_PER_CLOCK_READ = 8
-/** Pause between two rounds. A callback of `soon` could run within the same round. */
+/**
+ * The pause between two rounds. We use a timer, because a `Timers.soon` callback could run in the
+ * same round of the event loop.
+ */
 const PAUSE_MS = 1
 
 /**
- * A text in pieces, each of which takes much less than a millisecond. Code that works for a long
- * time without producing text must yield empty pieces meanwhile.
+ * A text in pieces, each of which takes much less than a millisecond to produce. Code that works
+ * for a long time without producing text must yield empty pieces meanwhile.
  */
 export type Pieces = Iterable<string>
 
@@ -80,7 +83,7 @@ export class Slices {
   }
 }
 
-/** This many items are sorted, or merged, between two pieces. */
+/** `sorted` yields after it has sorted or merged this many items. */
 const STEP = 256
 
 /** Sorts like `sort`, in steps, for lists that clients can make long. Call it with `yield*`. */

@@ -11,7 +11,8 @@ interface Slot<V> {
 /**
  * A Map for a large table in which a few keys come and go all the time. V8 leaves a deleted entry
  * in its hash chain until the table is full, so each return of the same key makes its chain longer.
- * Here a deleted key keeps its entry for a while, and takes it again when it returns.
+ * This class keeps the entry of a deleted key for a while, and reuses the entry if the key is set
+ * again.
  */
 export class SteadyMap<K, V extends object | number> {
   readonly #slots = new Map<K, Slot<V>>()

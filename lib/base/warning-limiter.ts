@@ -1,12 +1,15 @@
 import type { Clock, Log, LogValue } from './ports.ts'
 
 const PERIOD_MS = 60_000
-/** The limit for different warnings, because an attacker can cause any number of them. */
+/**
+ * The most distinct warnings that are logged in one period. Without a limit, an attacker could
+ * cause any number of them.
+ */
 const WARNINGS_MAX = 100
 
 /**
- * Limits warnings about peers that try again every few seconds: each warning is logged once a
- * minute, and at most a hundred different ones.
+ * Limits warnings about peers that retry every few seconds. Each warning is logged at most once a
+ * minute, and at most a hundred different warnings are logged in that minute.
  */
 export class WarningLimiter {
   readonly #log: Log

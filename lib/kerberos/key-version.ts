@@ -1,7 +1,8 @@
 /**
- * Keytabs from Active Directory often hold the right key under another version number than tickets
- * name. Java then takes the newest key of the principal. MIT's library does so for version 0. The
- * number is only a hint outside the ticket's ciphertext, so changing it weakens no check.
+ * Keytabs from Active Directory often hold the right key, but under a different version number than
+ * the one in the tickets. In that case Java uses the principal's newest key. MIT's library does the
+ * same only if the ticket names version 0, so we set the version to 0. This weakens no check,
+ * because the number is only a hint outside the encrypted part of the ticket.
  */
 
 /**
@@ -12,7 +13,10 @@ const PATH: readonly number[] = [0x60, 0x6e, 0x30, 0xa3, 0x61, 0x30, 0xa3, 0x30,
 
 const LONG_LENGTH = 0x80
 
-/** A copy of the token whose ticket names key version 0. Undefined if it names no version. */
+/**
+ * Returns a copy of the token in which the ticket's key version is 0. Returns undefined if the
+ * ticket names no key version.
+ */
 export function withoutKeyVersion(token: Uint8Array): Uint8Array | undefined {
   const copy = Uint8Array.from(token)
   let part: Uint8Array | undefined = copy

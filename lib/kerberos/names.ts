@@ -98,7 +98,10 @@ export interface Naming {
   readonly removesRealm: boolean
 }
 
-/** The id of an authenticated principal. If no rule gives a short name, it is the principal. */
+/**
+ * Returns the ACL id of an authenticated principal. If no rule gives a short name, the id is the
+ * full principal.
+ */
 export function idOf(text: string, naming: Naming, defaultRealm: string): string {
   const principal = parsePrincipal(text)
   const name = principal && shortNameOf(principal, naming.rules, defaultRealm)

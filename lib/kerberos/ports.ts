@@ -12,11 +12,13 @@ export class KerberosError extends Error {
 export interface SecurityContext {
   /** Takes the token of the other side. Returns the answer, which is empty if there is none. */
   step(token: Uint8Array): Uint8Array
-  /** The principal of the client, with its realm; known to a server after `step`. */
+  /**
+   * The client's principal, with its realm. On the server's side, it is known only after `step`.
+   */
   readonly client: string
   /** Signs the bytes. */
   wrap(bytes: Uint8Array): Uint8Array
-  /** Verifies a token of `wrap` on the other side, and returns its bytes. */
+  /** Verifies a token that the other side created with `wrap`, and returns the bytes in it. */
   unwrap(token: Uint8Array): Uint8Array
   close(): void
 }
@@ -31,8 +33,8 @@ export interface Acceptor {
 /** Where a client gets its tickets. Without a keytab, they come from a ticket cache. */
 export interface KerberosLogin {
   /**
-   * The principal to log in as. By default, it is that of the ticket cache, or the first one in the
-   * keytab.
+   * The principal to log in as. The default is the principal of the ticket cache, or the first
+   * principal in the keytab.
    */
   readonly principal: string | undefined
   readonly keytab: string | undefined

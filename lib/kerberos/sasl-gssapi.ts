@@ -28,7 +28,10 @@ const EMPTY: Uint8Array = new Uint8Array(0)
 
 type Step = (token: Uint8Array) => SaslAnswer
 
-/** Runs the steps of a side, and closes its context after the last one. */
+/**
+ * Runs the client's or the server's steps of the exchange, and closes the security context after
+ * the last step.
+ */
 abstract class GssapiSide implements SaslSide {
   protected readonly context: SecurityContext
   #next: Step | undefined = token => this.first(token)
@@ -75,7 +78,8 @@ export class GssapiServer extends GssapiSide {
   protected first(token: Uint8Array): SaslAnswer {
     if (token[0] !== TICKET_TAG) return failed('the token is no Kerberos ticket; expected GSSAPI')
     const proof = this.context.step(token)
-    // Only a client that wants mutual authentication gets a proof. It answers with an empty token.
+    // The server proves its own identity only if the client wants mutual authentication. The client
+    // answers that proof with an empty token.
     return proof.length === 0 ? this.#offer() : this.more(proof, () => this.#offer())
   }
 
@@ -99,13 +103,13 @@ export class GssapiServer extends GssapiSide {
   }
 }
 
-/** A client's side and its first token. */
+/** The client's side of a new exchange, and the first token to send. */
 export interface Opening {
   readonly side: SaslSide
   readonly token: Uint8Array
   /**
-   * Call this if the server has refused the ticket, perhaps because it has a new key. Returns
-   * whether there is a newer ticket, or one is on its way.
+   * Call this if the server has refused the ticket, perhaps because the server has a new key.
+   * Returns whether there is a newer ticket, or one is being fetched.
    */
   readonly refused: () => boolean
 }
@@ -124,8 +128,8 @@ export class GssapiClient extends GssapiSide {
   }
 
   /**
-   * Chooses the security layer, and adds the client's own principal. Apache's members require that
-   * from other members.
+   * Chooses the security layer, and adds the client's own principal. Apache's members require the
+   * principal when another member logs in.
    */
   #choose(token: Uint8Array): SaslAnswer {
     const offer = this.context.unwrap(token)

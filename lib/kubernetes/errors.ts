@@ -62,15 +62,15 @@ const REASONS: Readonly<Record<number, KubeErrorReason>> = {
 }
 
 /**
- * Matches errors about invalid objects. In a server-side apply, objects with unknown fields, text
- * instead of numbers or `1Gb` of memory are refused with status 500, as if the API server had
- * failed.
+ * Matches errors about invalid objects. A server-side apply refuses some invalid objects with
+ * status 500, as if the API server had failed. Examples are unknown fields, text instead of a
+ * number, and `1Gb` of memory.
  */
 const MALFORMED = /^failed to (create typed patch|convert new) object/
 
 /**
- * Matches another permanent error with status 500. It lasts until a user deletes one of the
- * budgets.
+ * Matches the error for evicting a pod that has several PodDisruptionBudgets. It has status 500,
+ * but lasts until a user deletes one of the budgets.
  */
 const NOT_EVICTABLE = /more than one PodDisruptionBudget/
 
@@ -95,7 +95,8 @@ export function errorOf({ status, body }: KubeAnswer): KubeError {
 
 function reasonOf(status: number, message: string, details: Status['details']): KubeErrorReason {
   if (MALFORMED.test(message) || NOT_EVICTABLE.test(message)) return 'Invalid'
-  // The patch was for an earlier object of this name, and would have changed the uid.
+  // The patch was meant for an earlier object with the same name, so it would have changed the uid
+  // of the current object.
   if (details?.causes?.some(({ field }) => field === 'metadata.uid') === true) return 'Conflict'
   return REASONS[status] ?? 'Unavailable'
 }

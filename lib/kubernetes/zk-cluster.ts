@@ -8,8 +8,8 @@ export const VOTERS_MAX = 9
 /** Voter N of the StatefulSet has the id N + 1, unless its cluster began with a migration. */
 export const VOTER_ID_OFFSET = 1
 /**
- * The first ids of the blocks from which voters get their ids in a migration. They use the first
- * block that no old member is in.
+ * A migration gives the new voters consecutive ids that start at one of these numbers. It uses the
+ * first such block of ids that contains no id of an old member.
  */
 export const MIGRATION_FIRST_IDS: readonly number[] = [11, VOTER_ID_OFFSET, 241]
 

@@ -48,7 +48,10 @@ export interface ZabState {
   readonly epoch: number | undefined
   /** Why the member stays out of the ensemble. */
   readonly refusal: string | undefined
-  /** Set while this member, chosen by `zk recover`, waits for a quorum. */
+  /**
+   * Set if `zk recover` has chosen this member's data, and the member is still waiting for a
+   * quorum.
+   */
   readonly decision: string | undefined
   /** Describes a second ensemble that the member has detected. */
   readonly split: string | undefined
@@ -102,10 +105,13 @@ export interface DisksAnswer {
   readonly voters: readonly PeerId[]
   /** The epoch of the last recovery that the disk knows of, or 0 if there was none. */
   readonly epochRecovered: number
-  /** A token for the current state, which a `recover` command must present. */
+  /** A token that identifies the member's current state. A `recover` command must include it. */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
-  /** The member's own disk, followed by those that other members have reported to it. */
+  /**
+   * The report about the member's own disk, followed by the disk reports that it has received from
+   * other members.
+   */
   readonly disks: readonly ListedDisk[]
 }
 
@@ -166,8 +172,8 @@ export function readObservers(answer: Answer): readonly ConnectedObserver[] {
 }
 
 /**
- * The observers without a server line, by id. Archivers have negative ids, and are left out because
- * they aren't members.
+ * Returns the observers that have no `server.N` line in the configuration, sorted by id. Archivers
+ * have negative ids, and are left out because they aren't members.
  */
 export function unlistedObservers(
   connected: readonly ConnectedObserver[],
@@ -178,7 +184,10 @@ export function unlistedObservers(
     .sort((a, b) => a.id - b.id)
 }
 
-/** Reads a number, which may have arrived as text, even as `NaN`. */
+/**
+ * Reads a finite number, which may have arrived as text. Returns undefined for anything else,
+ * including `NaN`.
+ */
 export function asNumber(value: unknown): number | undefined {
   const number = asText(value) === undefined ? value : Number(value)
   return typeof number === 'number' && Number.isFinite(number) ? number : undefined

@@ -4,7 +4,7 @@
  */
 import type { PeerId } from './ids.ts'
 
-/** The fields of `zabstate`. A member that does not serve omits its id and its position. */
+/** The fields of `zabstate`. A member that does not serve omits its id and its last zxid. */
 export type ZabStateFields = {
   readonly voting: boolean
   readonly zabstate: string

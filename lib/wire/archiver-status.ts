@@ -31,7 +31,10 @@ export interface ArchiverStatus {
   readonly lastCopyTime?: string | undefined
   readonly nextCopyTime?: string | undefined
   readonly lastVerificationTime?: string | undefined
-  /** The start of the gap before this timeline, which no timeline covers. */
+  /**
+   * The start of the period just before this timeline that no timeline covers, and that therefore
+   * can't be restored.
+   */
   readonly gapFrom?: string | undefined
   readonly gapUntil?: string | undefined
   /** The compressed size of the transactions that are in memory and not yet in the store. */

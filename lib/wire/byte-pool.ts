@@ -13,7 +13,10 @@ let chunk = new ArrayBuffer(CHUNK_BYTES)
 let chunkBytes = new Uint8Array(chunk)
 let used = 0
 
-/** A copy of bytes[start, end) for short-lived use. It keeps the whole shared array in memory. */
+/**
+ * Returns a copy of bytes[start, end). Use it only briefly, because it keeps the whole shared array
+ * in memory.
+ */
 export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const length = end - start
   if (length > POOLED_MAX_BYTES) return bytes.slice(start, end)

@@ -1,7 +1,7 @@
 /**
  * Encodes a client's requests as frames, and decodes frames into answers. This layer has no
- * session, and never orders, waits or retries. So tools and tests can also use it to send what no
- * session sends, and see every answer as the server gave it.
+ * session, and never orders, waits or retries. So tools and tests can also use it to send requests
+ * that a normal client never would, and see every answer as the server gave it.
  */
 import { FrameCutter } from './frame.ts'
 import { ANY_FIELD, intAt, JuteError, Reader } from './reader.ts'
@@ -94,8 +94,8 @@ export interface AnswerHandler {
    */
   answered(xid: number, zxid: bigint, err: number, reader: Reader): void
   /**
-   * Called when only the first part of a reply has arrived. If it returns a function, that function
-   * receives the body in pieces, and `answered` then gets an empty body.
+   * Called when only the first part of a reply has arrived. If this method returns a function, that
+   * function receives the body in pieces, and `answered` then gets an empty body.
    */
   stream?(xid: number, bodyBytes: number): BodySink | undefined
 }

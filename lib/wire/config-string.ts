@@ -29,12 +29,12 @@ export interface Member {
   readonly addresses: readonly QuorumAddress[]
   readonly role: MemberRole
   /**
-   * The client address from the server line. It is undefined if the line has none, because
-   * clientPort may be in the static file instead.
+   * The client address from the `server.N` line. It is undefined if the line has no client address,
+   * which is allowed because clientPort may be in the static file instead.
    */
   readonly clientAddress: HostPort | undefined
   /**
-   * The address for TLS clients. Apache's master branch accepts it in a server line, but 3.9
+   * The address for TLS clients. Apache's master branch accepts it in a `server.N` line, but 3.9
    * doesn't.
    */
   readonly secureClientAddress?: HostPort
@@ -51,9 +51,11 @@ export interface Membership {
   readonly members: readonly Member[]
   /** Empty for a majority quorum. */
   readonly groups: readonly MemberGroup[]
-  /** Empty for a majority quorum; otherwise it has the weight of every participant. */
+  /** The weight of every participant in a hierarchical quorum. Empty for a majority quorum. */
   readonly weights: ReadonlyMap<PeerId, number>
-  /** The zxid of the reconfig that created it; 0 for a static file. */
+  /**
+   * The zxid of the reconfig that created this configuration, or 0 if it comes from a static file.
+   */
   readonly version: bigint
 }
 
@@ -161,8 +163,9 @@ export function parseHostPort(text: string): HostPort | undefined {
 /** Splits at colons, except inside the brackets of an IPv6 host. */
 function hostAndRest(text: string): string[] | undefined {
   const fields = text.startsWith('[') ? afterBrackets(text) : splitAt(text, ':')
-  // Addresses also come from untrusted peers. Connecting to a host with a NUL throws an exception,
-  // and a printed host with a line end could not be read again.
+  // Refuse hosts with a NUL or whitespace, because addresses also come from untrusted peers.
+  // Connecting to a host with a NUL throws an exception. A host with a line end would break the
+  // configuration text that we print and later parse again.
   return fields === undefined || /[\0\s]/.test(fields[0]!) ? undefined : fields
 }
 
@@ -340,9 +343,9 @@ function completeWeights(
 }
 
 /**
- * Parses a whole configuration: the data of `/zookeeper/config`, or the new members of a reconfig,
- * where commas are separators too. Throws ConfigStringError, also for a line that is not part of a
- * configuration.
+ * Parses a whole configuration: the data of `/zookeeper/config`, or the new members of a reconfig.
+ * Both newlines and commas separate entries. Throws ConfigStringError for an invalid entry,
+ * including one whose key doesn't belong in a configuration.
  */
 export function parseMembership(text: string, multiAddress: boolean): Membership {
   const draft = emptyDraft()
@@ -464,7 +467,7 @@ export function votersOf(membership: Membership): readonly Member[] {
 
 /**
  * Returns a host and port that both members claim, or undefined if there is none. Wildcard and
- * loopback hosts mean a different machine for every member and never clash.
+ * loopback hosts never clash, because for each member they mean its own machine.
  */
 export function addressClash(a: Member, b: Member): string | undefined {
   const taken = new Set(endpointsOf(a))
@@ -475,8 +478,8 @@ export function addressClash(a: Member, b: Member): string | undefined {
 }
 
 /**
- * Whether two of these members claim the same address. Takes one pass, because untrusted clients
- * can request reconfigs.
+ * Whether two of these members claim the same address. The check takes linear time, because an
+ * untrusted client can request a reconfig with many members.
  */
 export function hasAddressClash(members: readonly Member[]): boolean {
   const taken = new Set<string>()

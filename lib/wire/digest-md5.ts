@@ -23,8 +23,8 @@ export const QUORUM_SERVICE: SaslService = {
 export type SaslAnswer =
   | { readonly outcome: 'more'; readonly token: Uint8Array }
   /**
-   * Both sides have proved that they know the password. `token` must be sent to the other side,
-   * unless it is null because that side has finished.
+   * Both sides have proved that they know the password. Send `token` to the other side. It is null
+   * if the other side has already finished.
    */
   | { readonly outcome: 'done'; readonly token: Uint8Array | null; readonly user: string }
   /** The exchange has failed for good. Another attempt needs a new object. */
@@ -73,7 +73,7 @@ export class DigestMd5Server implements SaslSide {
     if (state === 'challenged') return this.#verify(token)
     // The content of the first token does not matter.
     this.#state = 'challenged'
-    // Clients expect this order, and no qop.
+    // Clients expect the directives in this order, and without a `qop` directive.
     const { realm } = this.#service
     const challenge = `realm="${realm}",nonce="${this.#nonce}",charset=utf-8,algorithm=md5-sess`
     return { outcome: 'more', token: bytesOf(challenge) }

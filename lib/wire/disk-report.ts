@@ -4,23 +4,35 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * A term describes the transactions of one epoch in a history. Two ensembles may use the same
- * epoch, but their first transactions in it differ.
+ * A term describes the transactions of one epoch in a history. Two ensembles may use the same epoch
+ * number, but they can be told apart by their first transaction in that epoch.
  */
 export interface Term {
-  /** The newest transaction of that epoch. A counter of 0 means that there is none. */
+  /**
+   * The newest transaction of the term's epoch. If the zxid's counter is 0, the epoch has no
+   * transactions.
+   */
   readonly last: Zxid
-  /** The time of the first transaction, or 0 if the member never saw it. */
+  /** The time of the epoch's first transaction, or 0 if the member never saw that transaction. */
   readonly timeMs: number
-  /** Adler-32 of that log entry, or 0. Only versions before 0.3.0 compare it. */
+  /**
+   * The Adler-32 of the log entry of the epoch's first transaction, or 0. Only versions before
+   * 0.3.0 compare it.
+   */
   readonly checksum: number
-  /** Adler-32 of its TxnHeader. Absent if a version before 0.3.0 recorded or sent the term. */
+  /**
+   * The Adler-32 of the TxnHeader of the epoch's first transaction. Absent if a version before
+   * 0.3.0 recorded or sent the term.
+   */
   readonly headerChecksum?: number
 }
 
 /** An administrator's decision, made with `zk recover`, that one history is the right one. */
 export interface Recovery {
-  /** The epoch that the chosen member took. It is above that of every earlier recovery. */
+  /**
+   * The epoch with which the chosen member continued. It is higher than the epoch of every earlier
+   * recovery.
+   */
   readonly epoch: number
   readonly timeMs: number
   /** The ensemble ids of the histories that the recovery replaces. */
@@ -36,16 +48,19 @@ export interface Recovery {
 }
 
 export interface RecoveryScope {
-  /** If the chosen member was cut off: the newest zxid of the disks that it knew. Otherwise -1. */
+  /**
+   * If the chosen member was cut off from the others, this is the newest zxid on any disk that it
+   * knew of. Otherwise it is -1.
+   */
   readonly cutOffAt: Zxid
   /**
-   * The number of transactions after the recovery that close the former sessions. It is 0 if the
-   * sessions continue.
+   * The number of transactions that follow the recovery in order to close the sessions from before
+   * it. It is 0 if those sessions continue.
    */
   readonly closings: number
   /**
-   * How many of the first entries in `replaced` the chosen member heard of itself. It inherited the
-   * rest from earlier recoveries.
+   * The number of entries at the start of `replaced` that the chosen member learned about directly.
+   * It inherited the other entries from earlier recoveries.
    */
   readonly heard?: number
 }
@@ -62,9 +77,9 @@ export interface DiskReport extends Lineage {
   /** The id of the ensemble that the data belongs to, or 0 if it has none. */
   readonly ensembleId: bigint
   readonly acceptedEpoch: number
-  /** The last zxid in the log, or -1 if the member has no database. */
+  /** The last zxid in the transaction log, or -1 if the member has no database. */
   readonly last: Zxid
-  /** Everything up to here is known to be committed. Never above `last`. */
+  /** All transactions up to this zxid are known to be committed. It is never above `last`. */
   readonly committed: Zxid
   /**
    * The newest transaction that changed a znode for a client, or 0 if there is none. It is never
@@ -75,7 +90,9 @@ export interface DiskReport extends Lineage {
   readonly lastWriteMs: number
   /** The number of znodes that clients have created. */
   readonly znodes: number
-  /** Members that turned out to hold another history when they tried to synchronise this one. */
+  /**
+   * The members that tried to synchronise this member, and turned out to have a different history.
+   */
   readonly differsFrom: readonly PeerId[]
   /** True if the member has not served since its process started. */
   readonly isStarting: boolean
@@ -94,8 +111,8 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   })
   writer.boolean(recovery !== undefined)
   if (recovery !== undefined) writeRecovery(writer, recovery)
-  // Append more fields only if the recovery is complete. Otherwise readers would mistake them for
-  // its missing last fields.
+  // Append the header checksums only if there is no recovery, or if all of its optional fields were
+  // written. Otherwise a reader would mistake the checksums for those missing fields.
   const mayExtend = recovery === undefined || recovery.scope?.heard !== undefined
   const checksums = report.terms.map(({ headerChecksum = 0 }) => headerChecksum)
   if (mayExtend && checksums.some(each => each !== 0)) {

@@ -1,7 +1,7 @@
 /** The answer of the AdminServer to `expiries`, for `zk expiries` and the dashboard. */
 import { type Answer, asList, asNumber, asText } from './admin-answers.ts'
 
-/** One expired session. A fact is null if no member has reported it. */
+/** One expired session. A field is null if no member has reported it. */
 export interface ExpiryRow {
   /** When the session expired, by the wall clock of the member that decided it. */
   readonly atMs: number

@@ -1,6 +1,7 @@
 /**
- * Reusable buffers in which large frames are assembled. A new buffer of this size comes straight
- * from the kernel, and its page faults cost several times as much as copying the frame.
+ * Reusable buffers in which large frames are assembled. A newly allocated buffer of a megabyte
+ * comes straight from the kernel, and its page faults cost several times as much as copying the
+ * frame.
  */
 
 /**
@@ -10,8 +11,8 @@
 const BUFFER_BYTES: number = (1 << 20) + 4
 const WORTH_BYTES: number = 32 << 10
 /**
- * The limit includes buffers that are in use. So clients that announce large frames and never
- * send them can't claim more memory than this.
+ * The maximum number of buffers, including those in use. Clients that announce large frames and
+ * never send them therefore can't tie up more memory than these buffers.
  */
 const BUFFERS_MAX = 4
 

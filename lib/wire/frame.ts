@@ -10,7 +10,8 @@ export interface FrameHandler {
   frame(bytes: Uint8Array, start: number, end: number): boolean
   /**
    * Handles an invalid length field. `bytes` has that field and everything that arrived with it.
-   * Return false to end the connection, or true to wait for more bytes, as for a four-letter word.
+   * Return false to end the connection, or true to wait for more bytes, which a four-letter word
+   * needs.
    */
   badLength(length: number, bytes: Uint8Array): boolean
 }
@@ -28,7 +29,10 @@ export class FrameCutter {
   #keptLength = 0
   #paused = false
   #over = false
-  /** True while the handler is reading `#kept`, so no other cutter may get that buffer yet. */
+  /**
+   * True while the handler is reading `#kept`, during which that buffer must not be returned to the
+   * pool, where another FrameCutter could take it.
+   */
   #isCuttingKept = false
 
   constructor(handler: FrameHandler, maxLength: number) {
@@ -63,7 +67,7 @@ export class FrameCutter {
   }
 
   /**
-   * Adds bytes as they arrive. The handler must not call this; it may only call `resume` and
+   * Adds bytes as they arrive. The handler must not call this method; it may only call `resume` and
    * `close`.
    */
   push(chunk: Uint8Array): void {
@@ -71,11 +75,14 @@ export class FrameCutter {
     if (from < chunk.length) this.#keep(chunk, from, chunk.length)
   }
 
-  /** As `push`, but leaves what follows a pause to the caller. Returns the number of bytes taken. */
+  /**
+   * Like `push`, but if the handler pauses, the rest of the chunk isn't buffered, and the caller
+   * must keep it. Returns the number of bytes taken.
+   */
   offer(chunk: Uint8Array): number {
     let from = 0
-    // Completes the incomplete frame with a copy of only the missing bytes. Later frames stay in
-    // place.
+    // Complete the buffered frame by copying only the bytes that it lacks. The later frames in the
+    // chunk aren't copied.
     while (this.#keptLength > 0 && from < chunk.length && !this.#paused && !this.#over) {
       const to = Math.min(chunk.length, from + this.#lacking())
       this.#keep(chunk, from, to)
@@ -175,7 +182,8 @@ export class FrameCutter {
   #bufferFor(needed: number, head: Uint8Array): Uint8Array {
     const size = head.length < 4 ? -1 : intAt(head, 0)
     const claimed = size >= 0 && size <= this.#maxLength ? size + 4 : 0
-    // Do not allocate a claimed length at once: grow towards it as the bytes arrive.
+    // Don't allocate the announced length at once, because the peer may never send that much. Grow
+    // the buffer as the bytes arrive.
     const grownBytes = Math.max(needed, Math.min(claimed, needed * 2))
     return borrowBuffer(Math.max(needed, claimed)) ?? new Uint8Array(grownBytes)
   }

@@ -44,7 +44,10 @@ export function makeZxid(epoch: number, counter: number): Zxid {
  */
 const words = new DataView(new ArrayBuffer(8))
 
-/** Upper and lower half as the signed 32-bit words that the tree's columns hold. */
+/**
+ * `highWord` and `lowWord` return the halves of a 64-bit value as signed 32-bit words, which is how
+ * the tree stores them.
+ */
 export function highWord(value: bigint): number {
   words.setBigInt64(0, value)
   return words.getInt32(0)
@@ -79,30 +82,34 @@ export function hex(value: bigint): string {
 const EPOCH_LEAP_MAX: number = 1 << 20
 
 /**
- * The highest epoch that is derived from the clock, which reaches it in 2060. That leaves half of
- * all epochs above it.
+ * The highest epoch that `unseenEpoch` derives from the clock. The clock reaches it in 2060. Half
+ * of all possible epochs are still above it.
  */
 const CLOCK_EPOCH_MAX: number = 1 << 30
 const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
 /**
- * A margin for unknown epochs. It is more than the number of leaders that an ensemble has between a
- * backup and its restore.
+ * How far the epoch is raised when it can't be derived from the clock. This is more than the number
+ * of leaders that an ensemble elects between a backup and its restore.
  */
 const EPOCHS_UNKNOWN = 10_000
 
 /**
- * Whether a member whose history reaches epoch `known` may have reached `epoch`. A leader continues
- * from the highest epoch of any voter. So a damaged file of one voter could use up all epochs.
+ * Whether a member whose history reaches epoch `known` may have reached `epoch`. A new leader
+ * continues from the highest epoch of any voter. Without this check, a damaged epoch file on one
+ * voter could make the ensemble jump to the last possible epoch.
  */
 export function isPlausibleEpoch(epoch: number, known: number): boolean {
   return epoch <= Math.max(known, CLOCK_EPOCH_MAX) + EPOCH_LEAP_MAX
 }
 
 /**
- * The epoch of a restored or recovered ensemble, whose disks have reached epoch `known`. A member
- * refuses clients that have seen a later zxid than its own, and the disks cannot tell how far the
- * lost members or an earlier restore have come. So the epoch counts the seconds since 2026: no
- * ensemble elects a leader every second. If the clock is behind the disks, the epoch leaps instead.
+ * Returns the epoch for a restored or recovered ensemble, whose disks have reached epoch `known`.
+ *
+ * The epoch must be higher than any that clients have seen, because a member refuses a client that
+ * has seen a later zxid than its own. But the disks don't show which epoch the lost members, or an
+ * earlier restore, had reached. So we use the number of seconds since 2026, which is higher because
+ * no ensemble elects a leader every second. If that number isn't above `known`, we add
+ * EPOCHS_UNKNOWN to `known` instead.
  */
 export function unseenEpoch(known: number, wallMs: number): number {
   const seconds = Math.min(Math.floor((wallMs - CLOCK_START_MS) / 1000), CLOCK_EPOCH_MAX)
@@ -110,8 +117,8 @@ export function unseenEpoch(known: number, wallMs: number): number {
 }
 
 /**
- * Returns the time from which this epoch was derived, if it came from the clock. Each later
- * election shifts the result by a second.
+ * Returns the time from which `unseenEpoch` derived this epoch, assuming that it used the clock.
+ * Each election since then makes the result one second later.
  */
 export function epochTimeMs(epoch: number): number {
   return CLOCK_START_MS + epoch * 1000

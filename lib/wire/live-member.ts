@@ -147,7 +147,10 @@ function roleOf(monitor: Answer): Role {
   return roleOfMode(monitorMode(monitor))
 }
 
-/** Parses `leading - broadcast`. Standalone members do not report it. */
+/**
+ * Splits `peer_state`, such as `leading - broadcast`, into its parts. Standalone members don't
+ * report that field.
+ */
 function peerState(monitor: Answer): readonly string[] {
   return asText(monitor['peer_state'])?.split(' - ') ?? []
 }

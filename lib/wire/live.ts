@@ -21,7 +21,7 @@ export interface Member {
   readonly role: Role
   readonly isVoter: boolean
   /**
-   * The `host:port` for clients. For an observer without a server line, only the IP address is
+   * The `host:port` for clients. For an observer without a `server.N` line, only the IP address is
    * known.
    */
   readonly address: string | null
@@ -63,14 +63,16 @@ export interface Member {
   /** The request latency. `p99` is that of reads or of writes, whichever is higher. */
   readonly latencyMs: { readonly average: number | null; readonly p99: number | null }
   /**
-   * The flush latency. `p99` may cover all the time since the start. `recent` is the mean since the
-   * last report.
+   * The flush latency. `p99` may cover all the time since the member started. `recent` is the mean
+   * since the last report.
    */
   readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
   /** The share of its available CPU that the member uses. Apache doesn't report it. */
   readonly utilizationPercent?: number
-  /** The data or the log volume, whichever has less free space. */
+  /**
+   * The space on the data volume or on the transaction log volume, whichever has less free space.
+   */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
   readonly uptimeMs: number | null
 }
@@ -85,8 +87,8 @@ export interface Memory {
 }
 
 /**
- * The start of a `refusal` that doesn't come from the member itself, but says that it couldn't be
- * asked.
+ * The prefix of a `refusal` which means that the member couldn't be asked. Other refusals come from
+ * the member itself.
  */
 export const NO_ADMIN_SERVER = 'its AdminServer does not answer'
 
@@ -114,7 +116,10 @@ const FOLD_MS = 10 * 60_000
 /** The kinds of events that are never merged with earlier ones, because each occurrence matters. */
 const NEVER_FOLDED: readonly EventKind[] = ['election', 'handover', 'reconfig']
 
-/** Adds an event to a list with the newest first. It replaces a recent event that it repeats. */
+/**
+ * Adds an event to a list that is sorted newest first. If the event repeats a recent one, the two
+ * are merged.
+ */
 export function withEvent(events: readonly LiveEvent[], event: LiveEvent): readonly LiveEvent[] {
   const { atMs, member, kind, text } = event
   const earlier = events.find(each => {

@@ -6,8 +6,8 @@ import type { Acl, Id } from './records/data.ts'
 type Entry = Id & { readonly perms: number }
 
 /**
- * Takes the place of an unknown ACL, and grants nothing. It is an ordinary entry, so it survives
- * snapshots and exports, and Apache and earlier releases enforce it too.
+ * The ACL entry that replaces an unknown ACL. It grants nothing. It is an ordinary entry, so it
+ * survives snapshots and exports, and Apache and earlier releases enforce it too.
  */
 export const LOST_ENTRY: Entry = { scheme: 'digest', id: 'zkcluster:acl-lost', perms: 0 }
 export const LOST_ACL: readonly Acl[] = [

@@ -33,7 +33,7 @@ export interface Notification {
   readonly peerEpoch: bigint
   /** The format version, or 0 for old formats that have none. */
   readonly version: number
-  /** The sender's committed configuration; undefined below version 2. */
+  /** The sender's committed configuration; undefined in formats before version 2. */
   readonly config: string | undefined
   /**
    * The id of the ensemble that the sender's data belongs to, or 0 if it is unknown. This field
@@ -42,13 +42,16 @@ export interface Notification {
   readonly ensembleId: bigint
   /** What the sender's disk holds. Apache's members and version 0.1.0 don't send it. */
   readonly disk?: DiskReport | undefined
-  /** Sent only together with `disk`, and only since version 0.5.0. */
+  /**
+   * The sender's view of its contact with the leader. It is sent only together with `disk`, and
+   * only since version 0.5.0.
+   */
   readonly stance?: Stance | undefined
 }
 
 /**
- * What the sender reports about its contact with the leader that it names, which may be the sender
- * itself.
+ * What the sender reports about its contact with the leader in its notification. That leader may be
+ * the sender itself.
  */
 export interface Stance {
   /** The leader has a quorum, and has synchronised the sender. */
@@ -58,8 +61,8 @@ export interface Stance {
   /** The sender wants a notification in return. */
   readonly asks: boolean
   /**
-   * The voters that get no vote from the sender, because they have just failed to lead. Bit 0
-   * stands for the voter with the lowest id, and there are 16 bits.
+   * A bit mask of the voters that the sender won't vote for, because they have just failed to lead.
+   * Bit 0 stands for the voter with the lowest id, and there are 16 bits.
    */
   readonly passesOver: number
 }
@@ -68,8 +71,8 @@ export interface Stance {
 export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
 
 /**
- * The stance follows the disk report. The optional fields of a report have at least four bytes, so
- * earlier versions ignore it.
+ * The size of the stance, which follows the disk report. Earlier versions ignore these three bytes,
+ * because every optional field of a disk report has at least four.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const

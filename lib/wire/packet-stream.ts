@@ -3,17 +3,23 @@ import { intAt, JuteError, Reader } from './reader.ts'
 import { type Id, readId } from './records/data.ts'
 import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './records/quorum.ts'
 
-/** The most identities that a packet may carry. They all come from one client connection. */
+/**
+ * The most identities that a packet may carry. All identities in a packet belong to one client
+ * connection.
+ */
 const AUTHINFO_MAX = 1024
 /** Enough for the identities of most packets. */
 const AUTHINFO_USUAL_BYTES = 256
-/** A packet may claim any length, so its buffer is at most this many times what has arrived. */
+/**
+ * A packet's buffer is at most this many times as large as the bytes that have arrived. The
+ * announced length isn't trusted, because a peer can announce any length.
+ */
 const GROWTH_MAX = 16
 const NOTHING: Uint8Array = new Uint8Array(0)
 
 /**
- * Bytes of the packet that starts at `at`, or -1 while bytes[at, end) does not hold all of it.
- * Throws JuteError for an unreasonable length, before waiting for that many bytes.
+ * Returns the length of the packet that starts at `at`, or -1 if bytes[at, end) does not hold all
+ * of it. Throws JuteError for an unreasonable length, before waiting for that many bytes.
  */
 export function measureQuorumPacket(
   bytes: Uint8Array,
@@ -73,8 +79,8 @@ export class PacketStream {
   }
 
   /**
-   * Adds a received chunk. The data of packets are views of it, so the chunk must not change. Code
-   * that keeps the data must copy it.
+   * Adds a received chunk. The chunk must not change afterwards, because the `data` of each packet
+   * is a view into it. Code that keeps a packet's data must copy it.
    */
   push(chunk: Uint8Array): void {
     this.#joinFollowing()
@@ -150,16 +156,16 @@ export class PacketStream {
   }
 
   /**
-   * Appends bytes. It never writes into a received chunk, because a chunk has no space after
-   * `#end`.
+   * Appends bytes to `#bytes`. This never overwrites a received chunk: if `#bytes` is such a chunk,
+   * it has no space after `#end`, so a new buffer is allocated.
    */
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {
       const pending = this.#end - this.#start
       const lacking = this.#lackingBytes()
-      // Usually the announced length sizes the buffer. The length of the identities isn't
-      // announced, so for long ones the buffer doubles.
+      // Usually the buffer is sized for the announced length of the data. The total length of the
+      // identities isn't announced, so the buffer doubles while long identities arrive.
       const isAnnounced = lacking > AUTHINFO_USUAL_BYTES && more.length <= lacking
       const room = isAnnounced ? lacking : pending + more.length
       this.#moveTo(Math.min(pending + room, (pending + more.length) * GROWTH_MAX))

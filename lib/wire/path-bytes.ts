@@ -36,8 +36,8 @@ export function isPlainPath(view: DataView, start: number, length: number): bool
 const HIGH_BITS = 0x80808080 | 0
 
 /**
- * Whether one of the four bytes is a slash. Slashes are turned into zero bytes, which gain their
- * highest bit in the subtraction.
+ * Whether one of the four bytes is a slash. The XOR turns each slash into a zero byte, and the
+ * subtraction sets the highest bit of a zero byte.
  */
 function hasSlash(word: number): boolean {
   const difference = word ^ 0x2f2f2f2f

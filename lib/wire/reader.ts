@@ -77,8 +77,9 @@ export class Reader {
   }
 
   /**
-   * Points the reader at a record that probably shares its buffer with the previous one. `bytes`
-   * becomes that whole buffer, so that all its records can use one DataView.
+   * Points the reader at a record that probably shares its buffer with the previous one.
+   * `this.bytes` is set to the whole underlying buffer, so that all records in that buffer can use
+   * one DataView.
    */
   resetToPart(part: Uint8Array): void {
     const { buffer, byteOffset } = part
@@ -148,7 +149,8 @@ export class Reader {
     if (length === 0) return EMPTY
     const start = this.rangeStart
     if (!this.bytesStay) return copyOf(this.bytes, start, start + length)
-    // `subarray` of a Node.js Buffer would be another Buffer.
+    // Avoid `subarray`, which returns a Node.js Buffer if the source is one. We want a plain
+    // Uint8Array.
     return new Uint8Array(this.#buffer, this.bytes.byteOffset + start, length)
   }
 
@@ -169,7 +171,7 @@ export class Reader {
     return this.vector(reader => reader.text())
   }
 
-  /** Skips the bytes of this range if they come next; returns whether they did. */
+  /** If the next bytes equal the given range of `expected`, skips them and returns true. */
   skipIf(expected: DataView, start: number, length: number): boolean {
     const at = this.position
     if (at + length > this.end || !isSameRange(this.view, at, expected, start, length)) return false

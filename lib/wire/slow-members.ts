@@ -4,7 +4,7 @@ import type { PeerId } from './ids.ts'
 /**
  * - `cpu`: the member's process pauses, or gets too little CPU.
  * - `network`: all its links lose or delay packets, while the others reach each other well.
- * - `link`: its link to `others[0]` does.
+ * - `link`: its link to `others[0]` loses or delays packets.
  * - `quorumPort`: the `others` can't connect to its quorum port.
  */
 export const DELAY_KINDS = ['cpu', 'network', 'link', 'quorumPort'] as const
@@ -17,12 +17,19 @@ export interface DelayFinding {
   readonly delayMs: number
 }
 
-/** Identifies a finding from one moment to the next, and between the members that report it. */
+/**
+ * Returns a key that identifies a finding. It stays the same over time, and is the same on all
+ * members that report the finding.
+ */
 export function keyOf({ kind, member, others }: DelayFinding): string {
   return `${kind} ${member} ${kind === 'link' ? others.join() : ''}`
 }
 
-/** Combines the findings of several members. An observer sees only a part of a member's problem. */
+/**
+ * Combines the findings of several members. It drops the finding about a link if the member at
+ * either end is slow as a whole. An observer reports such links because it sees only a part of that
+ * member's problem.
+ */
 export function mergedFindings(reported: readonly DelayFinding[]): readonly DelayFinding[] {
   const all = [...new Map(reported.map(finding => [keyOf(finding), finding])).values()]
   const slow = all.filter(({ kind }) => kind === 'cpu' || kind === 'network')

@@ -18,8 +18,8 @@ export interface ClientRates extends Rates {
   /** The client's address, which includes the port if the row belongs to a session. */
   readonly address: string
   /**
-   * The session id. It is null in a row that sums up the address's connections that have ended or
-   * were too many to list.
+   * The session id. It is null in a summary row, which adds up the connections from this address
+   * that have ended or were too many to list.
    */
   readonly session: string | null
 }
@@ -87,19 +87,22 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
 }
 
 /**
- * This many siblings with a similar load are merged into one row. Fewer are enough if their load is
- * light.
+ * Sibling znodes with a similar load are merged into one row if there are at least MANY_SIBLINGS.
+ * If their load is light, FEW_SIBLINGS are enough.
  */
 const MANY_SIBLINGS = 8
 const FEW_SIBLINGS = 3
 const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
-/** A sibling with more than this multiple of the median of a figure keeps its rows. */
+/**
+ * A znode isn't merged with its siblings if any of its figures is more than this many times their
+ * median.
+ */
 const OUTSTANDING = 4
 
 /**
- * Merges the rows of similar siblings at and below `parent` ('' for the root). Each new lock has a
- * new name, so a row of its own would be meaningless. A single member may see too few of them to
- * merge them itself.
+ * Merges the rows of similar siblings at and below `parent` ('' for the root). For example, each
+ * new lock znode has a new name, so a row for one of them would be meaningless. We merge here too,
+ * because a single member may see too few of the siblings to merge them.
  */
 function grouped(rows: readonly PathRates[], parent: string): readonly PathRates[] {
   const path = parent || '/'

@@ -20,9 +20,9 @@ const { TextDecoder, TextEncoder } = globalThis as {
 const decoder = TextDecoder && new TextDecoder('utf-8', { ignoreBOM: true })
 const encoder = TextEncoder && new TextEncoder()
 
-/** Up to this length, a loop is faster than a call of those converters. */
+/** Up to this length, a loop is faster than a call of TextDecoder or TextEncoder. */
 const SHORT_MAX_BYTES = 48
-/** Character codes of a short text, an array for each length. */
+/** Scratch arrays for the character codes of a short text, one array for each length. */
 const shortCodes: number[][] = Array.from({ length: SHORT_MAX_BYTES + 1 }, (_, length) =>
   Array.from({ length }, () => 0),
 )
@@ -49,8 +49,8 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
 const PART_LENGTH = 4096
 
 /**
- * Decodes with Java's rules for malformed bytes. It joins long parts, because each concatenation
- * takes 32 bytes until V8 flattens the text.
+ * Decodes with Java's rules for malformed bytes. The text is built from a few long parts, because
+ * each concatenation uses 32 bytes until V8 flattens the text.
  */
 function decodeAsJava(bytes: Uint8Array, start: number, end: number): string {
   let text = ''
@@ -69,7 +69,10 @@ function decodeAsJava(bytes: Uint8Array, start: number, end: number): string {
   return text
 }
 
-/** Length of the valid sequence at `at`, or minus the number of bytes that one U+FFFD replaces. */
+/**
+ * Returns the length of the UTF-8 sequence at `at`. For a malformed sequence, the result is
+ * negative: minus the number of bytes that one U+FFFD replaces.
+ */
 function sequenceLength(bytes: Uint8Array, at: number, end: number): number {
   const lead = bytes[at]!
   if (lead < 0xc2 || lead > 0xf4) return -1

@@ -1,7 +1,7 @@
 /**
- * Ranges of bytes, given as a DataView with a start and a length. A DataView reads eight bytes in
- * the time in which an array reads one. Creating one takes as long as copying 500 bytes, so the
- * owner of an array keeps its view.
+ * Ranges of bytes, given as a DataView with a start and a length. A DataView reads eight bytes as
+ * fast as a Uint8Array reads one. But creating a DataView takes as long as copying 500 bytes, so
+ * the owner of an array keeps a view of it.
  */
 
 export const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
@@ -18,7 +18,10 @@ export function bytesIn(view: DataView, start: number, length: number): Uint8Arr
   return new Uint8Array(view.buffer, view.byteOffset + start, length)
 }
 
-/** Copies a range of `from` to `at`. `to` is the view of `toBytes`. The ranges do not overlap. */
+/**
+ * Copies a range of `from` into `toBytes` at offset `at`. `to` must be a view of `toBytes`, and the
+ * two ranges must not overlap.
+ */
 export function copyRange(
   toBytes: Uint8Array,
   to: DataView,
@@ -55,7 +58,8 @@ export function isSameRange(
     return true
   }
   let i = 0
-  // Equal doubles have equal bytes, except for the two zeros. The next loop takes those and NaN.
+  // Compare eight bytes at a time, as doubles. Equal doubles have equal bytes, except for +0 and
+  // -0. So this loop stops at a zero or a NaN, and the next loop compares the rest as integers.
   for (; i + 8 <= length; i += 8) {
     const word = one.getFloat64(start + i, true)
     if (word !== other.getFloat64(otherStart + i, true) || word === 0) break

@@ -149,7 +149,8 @@ export class Writer {
   }
 
   #grow(needed: number): void {
-    // A few short fields usually follow a large value, and must not double the buffer again.
+    // Add spare room, because a few short fields usually follow a large value, and would otherwise
+    // double the buffer again.
     const spareBytes = needed > SHARED_BYTES / 4 ? SPARE_BYTES : 0
     const grown = new Uint8Array(Math.max(needed + spareBytes, this.bytes.length * 2))
     grown.set(this.bytes.subarray(0, this.length))

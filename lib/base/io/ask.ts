@@ -56,8 +56,8 @@ export function askPlainWord(
 }
 
 /**
- * Sends an HTTP request. With `auth`, the Authorization header for a command that changes
- * something, it is a POST.
+ * Sends an HTTP request. Commands that change something need `auth`, the value of the Authorization
+ * header. With `auth` the request is a POST, and otherwise a GET.
  */
 export async function askHttp(
   url: string,
@@ -66,8 +66,8 @@ export async function askHttp(
   json?: object,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
-  // Avoid an import, which would also load the 16 MB fetch client. Only `zk` on Node.js before
-  // 20.16 has no alternative.
+  // Avoid an import, which would also load the 16 MB fetch client. The import is only a fallback
+  // for `zk` on Node.js before 20.16, which lacks `getBuiltinModule`.
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
   const type = json && { 'content-type': 'application/json' }

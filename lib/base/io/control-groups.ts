@@ -17,8 +17,8 @@ export const readSystemFile: ReadFile = path => {
 }
 
 /**
- * For each cgroup version, the files that hold the limits, and the keys in memory.stat of memory
- * that the kernel can't reclaim.
+ * For each cgroup version, `files` are the files that hold the limits. `used` matches the lines of
+ * memory.stat that count memory which the kernel can't reclaim.
  */
 const VERSIONS = {
   1: { files: ['memory.limit_in_bytes'], used: /^total_(?:rss|shmem) (\d+)$/gm },
@@ -80,8 +80,8 @@ export class ControlGroup {
   }
 
   /**
-   * Reads a value from memory.stat. A group without the memory controller has no statistics, so its
-   * parent's are used.
+   * Reads a value from memory.stat. A group without the memory controller has no statistics, so the
+   * parent group's statistics are used.
    */
   #statistic(key: string): number {
     for (const folder of this.#group?.folders ?? []) {
@@ -113,7 +113,10 @@ export class CpuLimit {
   }
 }
 
-/** Looks the group up again whenever an administrator has moved the running process. */
+/**
+ * Returns a function that gives the current control group of the process. It looks the group up
+ * again whenever an administrator has moved the running process to another group.
+ */
 function followGroup(controller: 'memory' | 'cpu', read: ReadFile): () => Group | undefined {
   let known = ''
   let group: Group | undefined

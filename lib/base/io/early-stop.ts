@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs'
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const
 
 /**
- * Installs handlers that end the process. It must be called before any other module is loaded. The
- * kernel drops signals for which the first process of a container has no handler, and loading a
- * program takes longer than starting Node.js.
+ * Installs handlers that end the process. This function must be called before any other module is
+ * loaded. The kernel drops a signal if the first process of a container has no handler for it.
+ * Without these handlers, a stop signal would be lost while the program loads, which takes longer
+ * than starting Node.js.
  */
 export function stopEarly(): void {
   if (process.pid !== 1) return
@@ -20,9 +21,10 @@ export function stopEarly(): void {
 }
 
 /**
- * Whether a signal arrived while Node.js started. The early handlers of Node.js run once and then
- * restore the default action, which the kernel does not apply to the first process of a container.
- * So one of the two handlers is missing.
+ * Whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs its own handlers
+ * for both signals. Such a handler runs once and restores the default action, but the kernel
+ * doesn't apply that action to the first process of a container. So if a signal has arrived, the
+ * process is still running, and only one of the two signals still has a handler.
  */
 function wasStopped(): boolean {
   try {

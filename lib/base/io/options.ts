@@ -12,8 +12,9 @@ type Options<D extends Defaults> = {
 }
 
 /**
- * Parses the command line. Each option has the type of its default. Numbers are 0 or more. Ends the
- * process for `--help`, after printing `help`, and with exit code 2 for a wrong option.
+ * Parses the command line. Each option has the type of its default. Numbers must be 0 or more. For
+ * `--help`, it prints `help` and ends the process. For an invalid option, it ends the process with
+ * exit code 2.
  */
 export function readOptions<const D extends Defaults>(help: string, defaults: D): Options<D> {
   const isText = (name: string): boolean => typeof defaults[name] !== 'boolean'

@@ -152,7 +152,8 @@ class ServerContext extends Context {
       try {
         return this.#accept(unversioned)
       } catch (second) {
-        // If no key matches, the error about the ticket's own key version is the more helpful one.
+        // If the second attempt found no matching key either, report the first error. It names the
+        // ticket's real key version, which is more helpful.
         throw says(second, /kvno|decrypt/i) ? first : second
       }
     }
@@ -228,7 +229,10 @@ export class ClientContext extends Context {
     return answer
   }
 
-  /** The tickets that the context began with, and the one that `step` has got. */
+  /**
+   * The tickets that the context was created with, plus the service ticket that `step` has
+   * obtained.
+   */
   get tickets(): PackedTickets {
     return pack(this.handles.credential[0])
   }
@@ -245,8 +249,8 @@ function pack(credential: Pointer): PackedTickets {
  */
 export function logIn(principal: string | undefined, store: Store): PackedTickets {
   const found = acquire(INITIATE, principal, store)
-  // Copy the credentials to a cache in memory, because only such a cache is exported with its
-  // tickets.
+  // Copy the credentials to a cache in memory, because the library includes the tickets in an
+  // export only for that kind of cache.
   const ccache = 'MEMORY:copy'
   const copy = [found, INITIATE, KERBEROS, 1, 0, storeOf({ ccache }), null, null]
   library().call('gss_store_cred_into', ...copy)

@@ -11,13 +11,13 @@ export type Pointer = bigint | null
 /** An output parameter of a C function. */
 export type Out<T> = [T]
 
-/** gss_buffer_desc that the library fills, and that must be released. */
+/** A gss_buffer_desc that the library fills. The caller must release it. */
 export interface OutputBuffer {
   length: number
   value: Pointer
 }
 
-/** A type of koffi. */
+/** A C type, as the koffi package describes it. */
 type CType = string | object
 type CFunction = (...args: readonly unknown[]) => number
 
@@ -157,7 +157,10 @@ export class Library {
     throw new KerberosError(hasCause ? cause : this.#statusText(major, MAJOR_STATUS))
   }
 
-  /** Calls `fill` with a buffer for the library. Returns a copy of the bytes in it. */
+  /**
+   * Calls `fill` with an output buffer for the library to write into, and returns a copy of the
+   * bytes that were written.
+   */
   bytesOf(fill: (output: OutputBuffer) => void): Buffer {
     const output: OutputBuffer = { length: 0, value: null }
     try {
@@ -188,7 +191,10 @@ export class Library {
 
 let loaded: Library | undefined
 
-/** Loads the library at the first call. Throws KerberosError that names the missing package. */
+/**
+ * Loads the library at the first call. If a package is missing, throws a KerberosError that names
+ * it.
+ */
 export function library(): Library {
   return (loaded ??= new Library())
 }

@@ -1,7 +1,8 @@
 /**
- * The program that asks the KDC for tickets. The library blocks while it waits for the KDC, and a
- * thread that blocks could be neither cancelled nor left behind at an exit. Its argument is an
- * Order, its output a Delivery, both as JSON.
+ * The program that asks the KDC for tickets. It runs as a separate process because the library
+ * blocks while it waits for the KDC. A blocked thread couldn't be cancelled, and would keep its
+ * process from exiting. The program's argument is a TicketRequest and its output is a
+ * TicketResponse, both as JSON.
  */
 import { KerberosError, type KerberosLogin } from '../ports.ts'
 import { ClientContext, logIn, openAcceptor, type PackedTickets, withRealm } from './gss.ts'

@@ -19,20 +19,20 @@ import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts
  */
 const KDC_LIMIT_MS = 60_000
 /**
- * A ticket is renewed after this share of its lifetime, so that the KDC can be down for the
- * remainder.
+ * A ticket is renewed after this share of its lifetime, so log-ins keep working even if the KDC is
+ * down for the rest of that lifetime.
  */
 const RENEWAL_SHARE = 0.25
 /**
- * A ticket isn't used this close to its end. The library counts whole seconds, and would block to
- * ask the KDC for a new one.
+ * A ticket isn't used when it has less than this time left. The library counts whole seconds, so it
+ * might consider the ticket expired, and block while it asks the KDC for a new one.
  */
 const LAST_MS = 2000
 const RETRY_FIRST_MS = 1000
 const RETRY_MAX_MS = 30_000
 /**
- * The pause after a server has refused a new ticket too, so that not every attempt starts a
- * process.
+ * The minimum time between two replacements of a refused ticket. Otherwise, if a server refuses new
+ * tickets too, every log-in attempt would start a process.
  */
 const REFUSED_REST_MS = 10_000
 
@@ -144,8 +144,8 @@ export class Tickets {
 }
 
 /**
- * Returns the path of the ticket program. In the sources it is next to this file, and in dist/ it
- * has its own folder next to the other bundles.
+ * Returns the path of the ticket program. In the source tree, the program is next to this file. In
+ * dist/, it has its own folder next to the other bundles.
  */
 function program(): string {
   const source = join(import.meta.dirname, 'ticket-process.ts')

@@ -10,7 +10,7 @@ export class PlainContext implements SecurityContext {
   readonly #isServer: boolean
   readonly #onStep: () => void
 
-  /** Without `client`, it is a server's. */
+  /** Without `client`, this is the server's context. */
   constructor(client?: string, onStep: () => void = () => {}) {
     this.client = client ?? ''
     this.#isServer = client === undefined

@@ -100,15 +100,17 @@ async function configuredAccount(env: Environment): Promise<KubeAccount> {
 type Pair = Pick<RequestOptions, 'cert' | 'key'>
 
 /**
- * A client certificate that may be renewed. A renewal writes two files, one after the other. Like
- * kubectl, the account uses the old certificate until the new one and its key match.
+ * A client certificate that may be renewed. A renewal writes the certificate file and the key file
+ * one after the other. Like kubectl, we use the old certificate until the new certificate and its
+ * key match.
  */
 class ClientCertificate {
   #last: Pair = {}
 
   /**
-   * The given certificate and key, or the last ones that matched. Throws an Error if they do not
-   * match, and no earlier certificate is valid.
+   * Returns the given certificate and key if they match each other, and otherwise the last pair
+   * that did. Throws an Error if they don't match and there is no earlier certificate that is still
+   * valid.
    */
   usable({ cert, key }: Pair): Pair {
     const isKnown = isSame(cert, this.#last.cert) && isSame(key, this.#last.key)
@@ -177,7 +179,8 @@ class ProxyAgents {
     config.loadFromClusterAndUser(cluster, user)
     const made: RequestOptions = {}
     await config.applyToHTTPSOptions(made)
-    // The library has no setting for this. Without it, every call would connect anew.
+    // The library has no setting for keep-alive. Without keep-alive, every call would open a new
+    // connection.
     this.#agent = Object.assign(made.agent as Agent, { keepAlive: true })
     this.#identity = identity
     return this.#agent

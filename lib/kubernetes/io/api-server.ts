@@ -18,9 +18,9 @@ const SOCKETS_MAX = 16
 export interface Timeouts {
   /** Time limit for an answer. */
   readonly callMs: number
-  /** No retry begins after this time. */
+  /** No retry begins later than this after the first attempt. */
   readonly retryForMs: number
-  /** Once aborted, no call is retried: the process is ending. */
+  /** Aborted when the process is ending. From then on, no call is retried. */
   readonly ending?: AbortSignal
 }
 
@@ -76,7 +76,10 @@ export class ApiServer {
     throw errorOf(answer)
   }
 
-  /** Retries when the API server asks for it, or when a connection closed before the call. */
+  /**
+   * Sends a call. It retries if the API server asks for that, or if the connection was closed
+   * before the call arrived.
+   */
   async #send(call: Call): Promise<IncomingMessage> {
     const beganMs = performance.now()
     const ends = [call.signal, this.#timeouts.ending].filter(signal => signal !== undefined)

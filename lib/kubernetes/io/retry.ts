@@ -5,8 +5,8 @@ interface Failure {
   readonly method: string
   readonly error: NodeJS.ErrnoException
   /**
-   * True if the connection had served earlier calls. It was then probably closed before this call
-   * arrived.
+   * True if the connection had served earlier calls. In that case, it was probably closed before
+   * this call arrived.
    */
   readonly isReused: boolean
 }

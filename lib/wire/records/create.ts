@@ -17,8 +17,8 @@ export class CreateTxn {
   readonly acl: readonly Acl[]
   readonly ephemeral: boolean
   /**
-   * The parent's count of creations, including this one. Logs of 3.4 have -1, which means the
-   * current count plus one.
+   * The number of children ever created under the parent, including this one. Transaction logs of
+   * ZooKeeper 3.4 have -1, which means the current number plus one.
    */
   readonly parentCVersion: number
   /** Milliseconds; 0 unless type is createTtl. */
@@ -63,7 +63,8 @@ export function readCreate(type: CreateType, reader: Reader): CreateTxn {
   const acl = readAcls(reader) ?? []
   const named = type === OpCode.create || type === OpCode.create2
   const ephemeral = named ? reader.boolean() : false
-  // CreateTxnV0 of 3.4 has no parentCVersion. After it only the 12 bytes of a digest can follow.
+  // CreateTxnV0 of 3.4 has no parentCVersion. We recognise it because either nothing or a 12-byte
+  // digest remains.
   const old = type === OpCode.create && (reader.remaining === 0 || reader.remaining === 12)
   const parentCVersion = old ? -1 : reader.int()
   const ttlMs = type === OpCode.createTtl ? reader.longAsNumber() : 0

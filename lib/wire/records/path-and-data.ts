@@ -12,9 +12,9 @@ interface Source {
 }
 
 /**
- * A path and the value that follows it, as create and setData have them in requests, log entries
- * and packets. Most operations need neither a string nor an array of them, so both are made on
- * demand.
+ * A path and the value that follows it, as they are encoded for create and setData in requests, log
+ * entries and packets. Most operations don't need the path as a string or the value as an array, so
+ * both are created on demand.
  */
 export class PathAndData {
   readonly bytes: Uint8Array

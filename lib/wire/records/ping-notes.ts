@@ -1,8 +1,8 @@
 /**
- * Numbers that zkcluster members tell each other in the `authinfo` of a PING (quorum.md "Extensions
- * of zkcluster"). Apache's leader ignores that field, and its learners send it back unchanged. So
- * the two directions use different names. The first lease of a link uses notes on FOLLOWERINFO or
- * OBSERVERINFO, and on UPTODATE.
+ * Numbers that zkcluster members tell each other in the `authinfo` of a PING
+ * (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and its learners send
+ * it back unchanged. So the two directions use different names. To set up a learner's first lease,
+ * notes are also sent on FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
  */
 import type { Id } from './data.ts'
 import type { QuorumPacket } from './quorum.ts'
@@ -12,9 +12,15 @@ const SCHEME = 'zkcluster'
 export interface PingNotes {
   /** From the leader: the tree size in bytes at which it refuses further growth. */
   readonly 'tree-limit'?: number
-  /** From the leader, after a change: pairs of a member's id and its `tree-room`. */
+  /**
+   * From the leader, when one of the values has changed: pairs of a member's id and its
+   * `tree-room`.
+   */
   readonly 'tree-rooms'?: readonly number[]
-  /** From the leader: the learner's ticket that may write a snapshot now, or 0 if none may. */
+  /**
+   * From the leader: the `snapshot-ticket` with which the learner may write a snapshot now, or 0 if
+   * it may not.
+   */
   readonly 'snapshot-turn'?: number
   /**
    * From the leader, while a voter catches up: the bytes that each client connection may write per
@@ -24,8 +30,8 @@ export interface PingNotes {
   /** From a learner: the size in bytes of the largest tree that it can hold. */
   readonly 'tree-room'?: number
   /**
-   * From a learner: its ticket while it waits for its turn to write a snapshot or writes one, and
-   * otherwise 0.
+   * From a learner: the number of its request to write a snapshot, while it waits for its turn or
+   * writes the snapshot. Otherwise it is 0.
    */
   readonly 'snapshot-ticket'?: number
   /** From the leader: when the learner's lease ends, as a time on the learner's `clock`. */
@@ -33,15 +39,15 @@ export interface PingNotes {
   /** From a learner: its monotonic clock, in milliseconds. */
   readonly clock?: number
   /**
-   * From a learner: for how many milliseconds members without a server line may still hold leases
-   * that it granted.
+   * From a learner: for how many more milliseconds the leases that it granted to members without a
+   * `server.N` line may last.
    */
   readonly 'unlisted-lease'?: number
   /** From an observer master: the age of the oldest report of its observers, in milliseconds. */
   readonly 'observer-lag'?: number
   /**
    * From an observer master that has lost an observer: for how many milliseconds that observer's
-   * lease lasts.
+   * lease still lasts.
    */
   readonly 'lost-lease'?: number
   /** From an observer master: the observers that have joined it since its last report. */
@@ -57,27 +63,33 @@ export interface PingNotes {
   readonly 'lease-length'?: number
   /** From the leader: the length of its longest lease, which a learner of version 0.2 may hold. */
   readonly 'longest-lease'?: number
-  /** From the leader: how long the leases of earlier leaders and of unlisted members may last. */
+  /**
+   * From the leader: how long the leases of earlier leaders and of members without a `server.N`
+   * line may last.
+   */
   readonly 'other-leases'?: number
   /** From a learner: 1 if it sends notices. */
   readonly notices?: number
-  /** From a learner: marks a PING that isn't a reply to one. The value is a `Notice`. */
+  /**
+   * From a learner: marks a PING that the learner sends on its own initiative, rather than as a
+   * reply. The value is a `Notice`.
+   */
   readonly notice?: number
   /** From a learner: the last epoch whose leader sent it `other-leases`. */
   readonly 'known-epoch'?: number
-  /** From a learner: how long any lease of that epoch or an earlier one may last. */
+  /** From a learner: how long any lease of `known-epoch` or an earlier one may last. */
   readonly 'known-lease'?: number
   /** From a former leader: the last epoch that it has led. */
   readonly 'led-epoch'?: number
-  /** From a former leader: the members that held a lease at the end of that epoch. */
+  /** From a former leader: the members that held a lease at the end of `led-epoch`. */
   readonly holder?: readonly number[]
-  /** From a former leader: how long the leases of those members may last. */
+  /** From a former leader: how long the leases of the members in `holder` may last. */
   readonly 'holder-lease'?: number
   /** From a former leader: how long the leases of unknown holders may last. */
   readonly 'unnamed-lease'?: number
-  /** Leader: its `leader.timeoutMs`. It pings at least four times within that time. */
+  /** From the leader: its `leader.timeoutMs`. It pings at least four times within that time. */
   readonly 'leader-timeout'?: number
-  /** Leader: 1 while no quorum answers it, or while its proposals aren't committed. */
+  /** From the leader: 1 while no quorum answers it, or while its proposals aren't committed. */
   readonly stuck?: number
 }
 

@@ -54,8 +54,8 @@ const acls: Codec<readonly RawAcl[] | null> = vector({
 })
 
 /**
- * An optional last byte. Clients before 3.4 and go-zookeeper neither send nor receive it, and it is
- * then undefined.
+ * An optional last byte. Clients before 3.4 and go-zookeeper neither send nor receive this byte. If
+ * it is missing, the value is undefined.
  */
 const lastBoolean: Codec<boolean | undefined> = {
   read: reader => (reader.remaining === 0 ? undefined : reader.boolean()),

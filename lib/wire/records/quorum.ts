@@ -37,7 +37,7 @@ export const PacketType = {
   handOver: 64,
   /**
    * A SNAP whose tree follows in zstd blocks. Each block is `int length, bytes`, and a length of 0
-   * ends them.
+   * marks the end.
    */
   compressedSnap: 65,
   /**
@@ -76,8 +76,8 @@ export interface QuorumPacket {
 export const UNUSED_ZXID: Zxid = zxid(-1n)
 
 /**
- * `authinfo` of a PING reply from a learner whose disk is nearly full, so that it should not lead.
- * Apache members send none there, and ignore it.
+ * The `authinfo` with which a learner's PING reply says that its disk is nearly full, so that it
+ * shouldn't become the leader. Apache's members send no such `authinfo`, and ignore it.
  */
 export const LOW_DISK_SPACE: readonly Id[] = [{ scheme: 'zkcluster', id: 'short-of-room' }]
 
@@ -86,7 +86,10 @@ export function isLowOnSpace({ authinfo }: QuorumPacket): boolean {
   return authinfo?.some(({ scheme, id }) => scheme === own?.scheme && id === own.id) === true
 }
 
-/** The size limit for the identities in a packet, because an incomplete packet stays in memory. */
+/**
+ * The size limit for the identities in a packet. It is needed because a packet stays in memory
+ * until it is complete.
+ */
 export const AUTHINFO_MAX_BYTES: number = 1 << 20
 
 /** The size of the type, the zxid and the length of the data. */
@@ -141,11 +144,16 @@ export const Feature = {
   handOver: 1,
   /** The member can read compressed snapshots. */
   compressedSnap: 2,
-  /** Sent by a learner whose log could not be truncated: only a snapshot can repair it. */
+  /**
+   * Sent by a learner whose transaction log could not be truncated: only a snapshot can repair it.
+   */
   snapshotOnly: 4,
   /** The member can read compressed histories. */
   compressedDiff: 8,
-  /** One ACK or COMMIT may also stand for all earlier ones that are due. */
+  /**
+   * The member understands that one ACK or COMMIT may also cover all earlier proposals that are
+   * still outstanding.
+   */
   runs: 16,
   /** The member understands ANCESTRY, and stores the id of its ensemble. */
   ancestry: 32,
@@ -253,8 +261,8 @@ export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
 /** Data of REVALIDATE from a learner to the leader. */
 interface Revalidate extends SessionTouch {
   /**
-   * False if the session only has to be confirmed, without moving to the learner. Only a leader
-   * that grants leases reads this field.
+   * False if the learner only wants to know whether the session is valid, and the session doesn't
+   * move to that learner. Only a leader that grants leases reads this field.
    */
   readonly isMove: boolean
   /**
@@ -382,8 +390,8 @@ export function encodeInitialMessage(message: InitialMessage): Uint8Array {
 }
 
 /**
- * First byte of a TLS handshake. No valid message begins with it: versions are negative, and ids
- * without a version are small.
+ * First byte of a TLS handshake. No valid initial message begins with this byte. A message starts
+ * with a negative version or with a small server id, so its first byte is 0xff or 0.
  */
 const TLS_HANDSHAKE = 0x16
 

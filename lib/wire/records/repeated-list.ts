@@ -5,9 +5,9 @@ import { Writer } from '../writer.ts'
 const REMEMBERED_MAX_BYTES = 2048
 
 /**
- * Remembers the last list with its bytes. An application gives the same ACL to znode after znode,
- * so most lists are converted only once. Equal lists also become the same object, which later
- * stages recognise cheaply.
+ * Caches the last list that was read or written, together with its encoding. An application gives
+ * the same ACL to znode after znode, so most lists are converted only once. Equal lists also become
+ * the same object, which later stages recognise cheaply.
  */
 export class RepeatedList<T> {
   readonly #encoded = new Writer()

@@ -32,8 +32,9 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Tests a checksum of a whole entry, which versions before 0.3.0 store and send. Returns undefined
- * if the checksum doesn't match but might belong to an encoding that can't be derived from `entry`.
+ * Whether `matches` accepts any encoding of `entry`. This serves to check checksums over a whole
+ * entry, which versions before 0.3.0 store and send. Returns undefined if the checksum doesn't
+ * match but might belong to an encoding that can't be derived from `entry`.
  */
 export function matchesAnyForm(
   entry: Uint8Array,
@@ -46,7 +47,8 @@ export function matchesAnyForm(
 export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
   if (entry === undefined) return 0
   if ((features & Feature.headerChecksum) !== 0) return checksumOf(headerOf(entry))
-  // An older learner would mistake a different encoding of the transaction for a different history.
+  // Send no checksum if the transaction may have other encodings that can't be listed. An older
+  // learner would mistake such an encoding for a different history.
   return formsOf(entry) === undefined ? 0 : checksumOf(entry)
 }
 
@@ -62,9 +64,9 @@ export function matchesAncestry(
 }
 
 /**
- * Returns the other encodings that Apache can give this transaction. Returns undefined if they
- * cannot be listed, because Apache rewrites such a transaction or may have removed a part of this
- * entry.
+ * Returns the other encodings that Apache can give this transaction. Returns undefined if the
+ * encodings can't be listed. That is the case if Apache rewrites this kind of transaction, or may
+ * already have removed a part of this entry.
  */
 function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const txn = parse(entry)

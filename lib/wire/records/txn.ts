@@ -121,7 +121,7 @@ function readInner(reader: Reader): SingleTxn {
   const length = reader.range()
   if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
   // When Apache applies a failed multi, it relabels the parts before the failure as errors but
-  // keeps their bodies. Their result is OK.
+  // keeps their bodies. We read those parts as errors with the code OK.
   if (type === OpCode.error && length > 4) return { type, err: ErrorCode.ok }
   const { end, position: next } = reader
   reader.position = reader.rangeStart
