@@ -14,7 +14,10 @@ export const OPEN_ACL_ID = -1
 /** The heap memory for the objects of a list, and for those of each entry. */
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
-/** A list with a longer key isn't remembered, because no budget would count its memory. */
+/**
+ * The longest key that `#keyOf` caches. The cached list isn't counted in any memory budget, so it
+ * must stay small.
+ */
 const REMEMBERED_KEY_MAX = 4096
 
 export interface AclTableEntry {
@@ -41,7 +44,7 @@ export class AclTable {
   readonly #byKey = new SteadyMap<string, number>()
   #last: Pick<Entry, 'list' | 'key'> | undefined = undefined
   #nextId = 1
-  /** The lists of the loaded snapshot have lower ids than this. */
+  /** All lists that came from the loaded snapshot have an id below this one. */
   #storedBelowId = 0
   #footprintBytes = 0
   /**
@@ -59,7 +62,7 @@ export class AclTable {
     return this.#footprintBytes
   }
 
-  /** What one more user of this list adds to `footprintBytes`. */
+  /** How much `footprintBytes` would grow if one more znode used this list. */
   addedBytes(list: readonly Acl[]): number {
     if (isOpen(list)) return 0
     const key = this.#keyOf(list)
@@ -89,11 +92,13 @@ export class AclTable {
 
   /**
    * Counts one more user of an id from a snapshot, and returns the id that the znode gets. If the
-   * snapshot lacks the list, the znode has `LOST_ACL` unless replay repairs it (disk.md "Lost ACLs").
+   * snapshot has no list with this id, the znode gets `LOST_ACL`, unless the replay of the log
+   * repairs it (disk.md "Lost ACLs").
    */
   acquireStored(id: number): number {
     if (id === OPEN_ACL_ID) return id
-    // A list that was added after `read` may have taken a missing id (ZOOKEEPER-4689).
+    // Ignore lists that were added after `read`. One of them may have been given the id of a list
+    // that is missing from the snapshot (ZOOKEEPER-4689).
     const entry = id < this.#storedBelowId ? this.#byId.get(id) : undefined
     if (entry === undefined) return this.acquire(LOST_ACL)
     entry.users++
@@ -124,7 +129,10 @@ export class AclTable {
     return [...this.#byId.values()]
   }
 
-  /** Reads the section into an empty table. Users are counted as znodes are loaded. */
+  /**
+   * Reads the ACL section of a snapshot into an empty table. The users of each list are counted
+   * later, as the znodes are loaded.
+   */
   read(reader: Reader): void {
     this.#isLoading = true
     const count = reader.int()
@@ -171,7 +179,7 @@ export class AclTable {
 
 /**
  * Estimates the memory of a list. Its text is stored twice, in the list and in the key. The total
- * is then doubled, because Node.js gives the heap only half of the memory.
+ * is then doubled, because the JavaScript heap may use only half of the process's memory.
  */
 function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)
@@ -194,7 +202,8 @@ function isOpen(list: readonly Acl[]): boolean {
  * key.
  */
 function keyOf(list: readonly Acl[]): string {
-  // Use `join`, because a concatenation would keep all its parts, which need many times the memory.
+  // Use `join`, because V8 keeps a concatenated string as a tree of its parts, which needs many
+  // times the memory.
   return list
     .map(({ perms, id }) => `${perms} ${id.scheme.length} ${id.scheme} ${id.id.length} ${id.id} `)
     .join('')

@@ -15,13 +15,16 @@ export interface Records {
 }
 
 /**
- * The memory per child in addition to its name: its id, its size, and its part of the noted
- * changes.
+ * The memory per child in addition to its name: its id, its size, and its share of the sets of
+ * added and removed children.
  */
 export const CHILD_BYTES = 16
 /** Arrays are allocated this much larger, so that most new children fit in. */
 const GROWTH: number = 9 / 8
-/** Marks the low bits of removed ids, which spares most children a lookup in the Set. */
+/**
+ * A filter with a mark for the low bits of each removed id. Most children have no mark, so they
+ * need no lookup in `#removed`.
+ */
 const mayBeRemoved = new Uint8Array(4096)
 const FILTER_MASK = mayBeRemoved.length - 1
 
@@ -81,7 +84,10 @@ export class ChildList {
     if (this.#added?.delete(id) !== true) (this.#removed ??= new Set()).add(id)
   }
 
-  /** Returns the current names. Replies that are still being sent keep their older version. */
+  /**
+   * Returns the current names. Replies that are still being sent keep the older version of the
+   * names.
+   */
   names(account: MemoryAccount): SharedBytes {
     const old = this.#names
     if (old !== undefined && !this.#hasChanges()) return old
@@ -127,7 +133,10 @@ export class ChildList {
     return (this.#children[at + 1] = this.#sizeOf(id))
   }
 
-  /** Copies the runs of names between the removed children. `from` and `to` may be the same. */
+  /**
+   * Copies the names of all children that weren't removed, one contiguous run at a time. `from` and
+   * `to` may be the same.
+   */
   #keepRemaining(from: SharedBytes, to: SharedBytes): void {
     const children = this.#children
     const removed = this.#removed ?? new Set()
@@ -159,7 +168,7 @@ export class ChildList {
     for (const id of removed) mayBeRemoved[id & FILTER_MASK] = 0
   }
 
-  /** Appends the names of the children from this index on. */
+  /** Appends the names of the children from index `first` on. */
   #write(names: SharedBytes, first: number): void {
     const { columns, slabs } = this.#tree
     const { bytes } = names

@@ -1,6 +1,7 @@
 /**
- * The fixed part of every znode: 26 words of 32 bits in pages of typed arrays. Paths and values
- * lie in slabs. A znode has no JavaScript object, so the garbage collector has nothing to walk.
+ * Stores the fixed-size part of every znode, as a record of 26 32-bit words in pages of typed
+ * arrays. Paths and values are stored in `slabs.ts`. A znode has no JavaScript object, so the
+ * garbage collector has nothing to walk.
  */
 import { giveBack } from './give-back.ts'
 
@@ -15,8 +16,8 @@ export const Field = {
   firstChild: 5,
   next: 6,
   /**
-   * The previous sibling. A first child has none, so this word instead holds the negated number of
-   * znodes below it and its siblings.
+   * The previous sibling. A first child has no previous sibling, so it uses this word for a count
+   * instead: the number of all descendants of itself and its siblings, negated.
    */
   previous: 7,
   aclId: 8,
@@ -61,7 +62,9 @@ const NO_PAGE: Int32Array = new Int32Array(0)
 export class Columns {
   readonly #words: number
   readonly #pages: Int32Array[] = []
-  /** For each page: records in use, records that were ever used, and the first free one. */
+  /**
+   * For each page: how many records are in use, how many were ever used, and the first free record.
+   */
   readonly #used: number[] = []
   readonly #touched: number[] = []
   readonly #firstFree: number[] = []
@@ -70,7 +73,10 @@ export class Columns {
   #count = 0
   #touchedCount = 0
   #emptyPages = 0
-  /** Ids freed during a scan wait here, because its cursor may point to one of them. */
+  /**
+   * Ids that were freed during a scan. They aren't reused until the scan ends, because its cursor
+   * may point to one of them.
+   */
   readonly #quarantine: number[] = []
   #scans = 0
 
@@ -78,7 +84,7 @@ export class Columns {
     this.#words = words
   }
 
-  /** Records in use, including those that wait for the end of a scan. */
+  /** The number of records in use, including freed ones that can't be reused until a scan ends. */
   get count(): number {
     return this.#count
   }
@@ -136,7 +142,10 @@ export class Columns {
     else this.#release(id)
   }
 
-  /** Whether a record has been freed, which a scan must check for its cursor. */
+  /**
+   * Whether a record has been freed. A scan must check this for the record that its cursor points
+   * to.
+   */
   isFree(id: number): boolean {
     return this.get(id, Field.parent) === FREE
   }
@@ -198,8 +207,9 @@ export class Columns {
   }
 
   /**
-   * Empties the highest pages into the gaps of the lowest, in steps. `relocate` may `move` the
-   * record, and must then correct all references to it. The work stops as soon as a scan begins.
+   * Moves records from the highest pages into free places in the lowest ones, in steps. `relocate`
+   * may `move` the record, and must then correct all references to it. The work stops as soon as a
+   * scan begins.
    */
   *compact(relocate: (id: number) => void): Generator<undefined> {
     if (!this.isSparse) return
@@ -219,7 +229,7 @@ export class Columns {
     for (let page = 0; page < this.#pages.length; page++) if (this.#dropIfEmpty(page)) yield
   }
 
-  /** Returns all memory at once. No record may be used afterwards. */
+  /** Frees all memory at once. No record may be used afterwards. */
   discard(): void {
     for (const page of this.#pages) giveBack(page)
   }

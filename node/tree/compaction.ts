@@ -1,4 +1,7 @@
-/** Moves blocks out of slabs that are mostly free, so that a few small blocks pin no memory. */
+/**
+ * Moves blocks out of slabs that are mostly free, so that a few small blocks don't keep a whole
+ * slab allocated.
+ */
 import type { Columns } from './columns.ts'
 import type { Slabs } from './slabs.ts'
 
@@ -8,8 +11,8 @@ const RECORD_BYTES = 16
 
 /**
  * Moves the blocks of sparse slabs, in steps. Blocks don't point back to their records, so all
- * records are read. `refFields` are the words with references; the length follows each of them. The
- * records may change between two steps.
+ * records are read. `refFields` are the words of a record that refer to a block. Each of them is
+ * followed by the block's length. The records may change between two steps.
  */
 export function* compactSlabs(
   slabs: Slabs,

@@ -12,17 +12,20 @@ import type { Database } from './database.ts'
 const SAMPLE_COUNT = 1000
 
 /**
- * Whether a tree continues the former one, with three cases between yes and no:
+ * Whether a new tree is a later state of the former one. Besides yes and no, there are three other
+ * results:
  *
- * - behind: the trees have a common past, but a znode lacks a committed change of the former tree.
+ * - behind: the trees have a common history, but a znode of the new tree lacks a committed change
+ *   of the former tree.
  * - unclear: the difference could be explained by uncommitted transactions of the former tree.
  * - unrelated: the trees don't contradict each other, but have nothing in common.
  */
 export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
 
 /**
- * Decides whether an arriving tree can be a later state of the former one. It needs the former tree
- * only in its constructor, when the first znodes of the other have arrived.
+ * Decides whether an arriving tree can be a later state of the former one. The former tree is
+ * needed only in the constructor, which is called when the first znodes of the new tree have
+ * arrived.
  */
 export class TreeComparison {
   readonly next: Database
@@ -35,10 +38,11 @@ export class TreeComparison {
   readonly #hasPersistent: boolean
 
   /**
-   * Transactions after `committed` may be uncommitted. If `committed` is unknown, an old znode that
-   * differs proves a different history, unless it may just have been deleted. The root's child
-   * count proves nothing, because a single uncommitted create would change it. Only a thorough
-   * comparison, which reads all of `former`, can return `behind`.
+   * Transactions of `former` after `committed` may never have been committed. If `committed` is
+   * unknown, a znode that `next` has from before the end of `former` must be the same in both
+   * trees, unless `former` may just have deleted it. The root's child count proves nothing, because
+   * a single uncommitted create would change it. The result can be `behind` only with `isThorough`,
+   * which reads all of `former`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
@@ -60,9 +64,10 @@ export class TreeComparison {
   }
 
   /**
-   * Compares the top-level znodes, because a foreign tree of a later epoch may have no old znode at
-   * all. If it really were a later state, it would have deleted every former top-level znode, and
-   * its root would have counted their creation.
+   * Compares the top-level znodes. This is needed because all znodes of an unrelated tree from a
+   * later epoch may be newer than the former tree, so that `compareOldZnodes` finds nothing to
+   * compare. If such a tree really is a later state, all former top-level znodes were deleted, and
+   * the root's cversion still counts their creation.
    */
   #compareRoots(): Continuation {
     const { tree, lastZxid } = this.next
@@ -82,8 +87,8 @@ export class TreeComparison {
 }
 
 /**
- * Checks the first znodes of `next`. Each one that is older than the end of `former` must exist
- * there, created by the same transaction at the same time.
+ * Checks the first znodes of `next`. Each one that was created at or before the last zxid of
+ * `former` must also exist in `former`, with the same czxid and ctime.
  */
 function compareOldZnodes(
   next: Database,
@@ -102,7 +107,7 @@ function compareOldZnodes(
     const stat = own === NOT_FOUND ? undefined : former.tree.stat(own)
     if (stat?.czxid === czxid && stat.ctime === ctime) continue
     const above = ancestorOf(former.tree, path)
-    // A znode that is missing was deleted at this zxid or before, if at all.
+    // If `former` lacks the znode because it was deleted, that happened at this zxid or before.
     const changedAt = zxid(stat?.czxid ?? former.tree.stat(above).pzxid)
     const mayBeVoid =
       committed === undefined
@@ -127,8 +132,8 @@ interface Witness {
 }
 
 /**
- * Returns the client znode with the newest committed change, and its ancestors. A history that has
- * diverged from this one lacks the newest changes.
+ * Returns the client-created znode that has the newest committed change, and its ancestors. These
+ * are the best test, because a history that has diverged from this one lacks the newest changes.
  */
 function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
   const changedAt = (id: number): bigint => {

@@ -33,8 +33,8 @@ interface ChangeWitness {
 }
 
 /**
- * The znodes with their versions, ACLs, owners, quotas and digest. Changes come through
- * `Database.apply` only, which stamps each transaction with `begin`.
+ * The znodes with their versions, ACLs, owners, quotas and digest. It is changed only through
+ * `Database.apply`, which calls `begin` for each transaction.
  */
 export class DataTree extends Znodes {
   readonly acls: AclTable = new AclTable()
@@ -46,7 +46,7 @@ export class DataTree extends Znodes {
   readonly options: TreeOptions
   readonly digests: TreeDigest
   #witness: ChangeWitness | undefined = undefined
-  /** zxid and time of the transaction that is being applied, as words. */
+  /** The zxid and time of the transaction that is being applied, each as two 32-bit words. */
   #zxidHigh = 0
   #zxidLow = 0
   #timeHigh = 0
@@ -186,8 +186,8 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * Replaces only the list. Replay does this if the znode already has a later state (disk.md
-   * "Fuzzy snapshots and replay").
+   * Replaces a znode's ACL without changing its aversion. The replay of a create does this if the
+   * snapshot already has a later state of the znode (disk.md "Fuzzy snapshots and replay").
    */
   replaceAcl(id: number, acl: readonly Acl[]): void {
     this.#witness?.before(id)
@@ -245,10 +245,11 @@ export class DataTree extends Znodes {
     this.columns.endScan()
   }
 
-  /** Reads the ACL lists of a snapshot into a new tree; the records come next. */
+  /** Reads the ACL lists of a snapshot into a new tree. Call this before loading the znodes. */
   loadAcls(reader: Reader): void {
-    // The lists keep their ids from the snapshot. In a new tree only the configuration znode has
-    // a list: it releases its id, and gets one again beside those of the snapshot.
+    // The lists keep their ids from the snapshot. In a new tree, only the configuration znode has a
+    // list. Release that list first, so that its id can't collide with one from the snapshot, and
+    // add it again afterwards.
     const config = this.find(CONFIG_PATH)
     const list = this.acl(config)
     this.replaceAcl(config, OPEN_ACL)
@@ -295,7 +296,7 @@ export class DataTree extends Znodes {
   }
 
   protected override relocate(id: number, onMoved: OnMoved): number {
-    // Compute a pending digest now, because it is queued under the old id.
+    // Compute the znode's digest now if it is still pending, because it is queued under the old id.
     this.digests.of(id)
     const newId = super.relocate(id, onMoved)
     this.#listOf(newId)?.replace(id, newId)
@@ -303,13 +304,13 @@ export class DataTree extends Znodes {
   }
 
   override discard(): void {
-    // An answer to `dump` may still be reading these lists.
+    // Empty the lists, because an answer to the `dump` command may still be iterating over them.
     for (const [, nodes] of this.ephemerals.byOwner) nodes.clear()
     super.discard()
   }
 
   /**
-   * Loads a znode of a snapshot under `parent`. `words` are those of its record from
+   * Loads a znode of a snapshot under `parent`. `words` holds the fields of its record from
    * `Field.czxid` to `Field.owner + 1`. An existing znode with that path is overwritten.
    */
   load(

@@ -1,6 +1,6 @@
 /**
- * The tree with its sessions and watches, and how transactions change them: for live requests,
- * recovery and learners (disk.md "Fuzzy snapshots and replay").
+ * The tree with its sessions and watches, and how transactions change them. Live requests, recovery
+ * and learners all use this code (disk.md "Fuzzy snapshots and replay").
  */
 import { failInvariant, unreachable } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -26,8 +26,9 @@ import { Watches } from './watches.ts'
 import type { OnMoved } from './znodes.ts'
 
 /**
- * Called after each single operation, with the znode that it created or changed (NOT_FOUND if
- * there is none) and its result: `ErrorCode.ok`, or why it was refused or skipped by replay.
+ * Called after each single operation. `node` is the znode that the operation created or changed, or
+ * NOT_FOUND. `err` is `ErrorCode.ok`, or the reason why the operation was refused or skipped during
+ * a replay.
  */
 export type Applied = (body: SingleTxn, node: number, err: ErrorCode) => void
 
@@ -44,7 +45,9 @@ export class Database {
    */
   #writeZxid: Zxid | undefined = undefined
   #writeMs = 0
-  /** Set only in a stand-in database, to the number of znodes in the tree that it represents. */
+  /**
+   * The number of znodes in the tree that this database stands in for. It is set only by `standIn`.
+   */
   #standsFor: number | undefined = undefined
   readonly #path = new EncodedPath()
   readonly #parentPath = new EncodedPath()
@@ -66,8 +69,9 @@ export class Database {
   }
 
   /**
-   * Returns an empty database that reports this one's figures, for use while another tree is built
-   * in the freed memory. It must never be changed, served or written to disk.
+   * Returns an empty placeholder that reports this database's zxids and znode count. It takes this
+   * database's place while a new tree is built in the freed memory. The placeholder must never be
+   * changed, served or written to disk.
    */
   standIn(): Database {
     const standIn = new Database(this.tree.options)
@@ -87,8 +91,8 @@ export class Database {
   }
 
   /**
-   * Takes a short step towards returning unused memory. Znodes may get other ids. Returns false at
-   * the end of a pass; `isWasteful` then says whether another pass is due.
+   * Does one short step of compaction, which frees unused memory. Znodes may get other ids. Returns
+   * false at the end of a pass; `isWasteful` then says whether another pass is due.
    */
   compact(onMoved?: OnMoved): boolean {
     this.#onMoved = onMoved
@@ -193,8 +197,8 @@ export class Database {
         : body.parentCVersion
     const existing = tree.findBytes(view, pathStart, pathLength)
     if (existing !== NOT_FOUND) {
-      // Replay over a fuzzy snapshot: the snapshot has the znode in a later state (ZOOKEEPER-1269),
-      // but perhaps not its parent.
+      // This is a replay over a fuzzy snapshot, which already has the znode in a later state
+      // (ZOOKEEPER-1269). The snapshot's parent may still be from before the create, so update it.
       tree.replaceAcl(existing, body.acl)
       tree.raiseCversion(parent, cversion)
       return report(applied, body, existing, ErrorCode.nodeExists)
@@ -276,8 +280,8 @@ export class Database {
     const { tree } = this
     this.sessions.delete(txn.clientId)
     for (const path of body.paths ?? []) this.#deleteNode(txn, path)
-    // Also delete whatever the session still owns. Some logs have no list of paths, and a replay
-    // starts from a fuzzy snapshot.
+    // Also delete whatever the session still owns. Some logs record no list of paths, and a replay
+    // over a fuzzy snapshot may find znodes that aren't in the list.
     const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
     for (const path of rest) this.#deleteNode(txn, path)
   }

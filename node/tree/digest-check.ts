@@ -9,7 +9,10 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn, type TxnDigest } from '../../lib/wire/records/txn.ts'
 import type { Database } from './database.ts'
 
-/** A zxid at which the tree is exact, with the tree's digest if that is known. */
+/**
+ * A zxid from which the tree must match the leader's, with the tree's digest at that zxid if it is
+ * known.
+ */
 export interface ExactPoint {
   readonly zxid: Zxid
   readonly treeDigest: bigint | null
@@ -26,11 +29,14 @@ export class DigestCheck {
   readonly #enabled: boolean
   readonly #log: Log
   /**
-   * The tree of a fuzzy snapshot is not exact before this point, so nothing is compared until
-   * then.
+   * The point that the replay still has to reach. Before it, a tree from a fuzzy snapshot can't
+   * match the digests, so nothing is compared.
    */
   #awaited: ExactPoint | null
-  /** True if it is unknown when the tree becomes exact. The first matching digest then shows it. */
+  /**
+   * True if it is unknown from which zxid the tree must match the leader's. Mismatches are then
+   * ignored until the first digest matches.
+   */
   #isFuzzy: boolean
   /**
    * The leader's digest after the newest transaction. It is null if there is none, or it was
@@ -40,8 +46,9 @@ export class DigestCheck {
   #uncompared = 0
 
   /**
-   * `point` comes from the loaded snapshot, and is null if the tree is already exact. For a SNAP
-   * its zxid is 0, because that tree already shows some of the transactions that follow it.
+   * `point` comes from the loaded snapshot, and is null if the tree must already match the
+   * leader's. After a SNAP, the zxid of `point` is 0, because the received tree already contains
+   * changes from some later transactions.
    */
   constructor(database: Database, point: ExactPoint | null, log: Log) {
     this.#isFuzzy = point?.zxid === 0n && database.lastZxid > 0n
@@ -69,8 +76,8 @@ export class DigestCheck {
 
   /**
    * Compares the tree with the newest digest, unless that was done already. Returns false if the
-   * leader's tree was different. Call this when no more transactions are at hand: digesting the
-   * tree once for many of them is cheaper.
+   * leader's tree was different. Call this when no more transactions are waiting, because computing
+   * the digest once for many transactions is cheaper than once for each.
    */
   compare(): boolean {
     if (this.#expected === null) return true
@@ -105,7 +112,8 @@ export class DigestCheck {
     this.hasCompared = true
     if (actual === expected) return true
     this.mismatches += 1
-    // One line is enough: once the trees differ, they differ after every transaction.
+    // Log only the first mismatch, because once the trees differ, they differ after every
+    // transaction.
     if (this.mismatches === 1) {
       const zxid = hex(this.#database.lastZxid)
       this.#log.error('tree digest differs', { zxid, expected: hex(expected), actual: hex(actual) })

@@ -223,8 +223,8 @@ export function isSystem(view: DataView, start: number, length: number): boolean
 }
 
 /**
- * The most changed znodes that may wait for their digest. So a tree is digested bit by bit while it
- * is loaded.
+ * The most changed znodes whose digest may be pending. Because of this limit, the digest of a tree
+ * that is being loaded is computed in small batches.
  */
 const WAITING_MAX = 1024
 
@@ -236,8 +236,9 @@ interface DigestOptions {
 }
 
 /**
- * The digest of a tree that changes. A changed znode is digested when the sum is read. Under load
- * that happens once for many transactions, so a znode that several of them change costs one CRC.
+ * The digest of a tree that changes. The CRC of a changed znode is computed only when the sum is
+ * read. Under load, the sum is read once for many transactions, so a znode that changes several
+ * times costs only one CRC.
  */
 export class TreeDigest {
   readonly #znodes: Znodes
@@ -247,8 +248,8 @@ export class TreeDigest {
   readonly #waiting = new Int32Array(WAITING_MAX)
   #count = 0
   /**
-   * Marks the znodes that wait. A znode that is deleted meanwhile loses its mark, but stays in
-   * the list.
+   * Marks the znodes whose digest is pending. A znode that is deleted meanwhile loses its mark, but
+   * stays in `#waiting`.
    */
   readonly #marks = new Marks()
 
@@ -285,7 +286,8 @@ export class TreeDigest {
   }
 
   #settle(): void {
-    // V8 optimises the first long run of this loop. Code after it would deoptimise every call.
+    // Keep the loop last. V8 optimises this function during the first long run of the loop, and any
+    // code after the loop would then deoptimise it on every call.
     const count = this.#count
     this.#count = 0
     for (let i = 0; i < count; i++) {

@@ -3,8 +3,8 @@ import { bytesIn, NO_VIEW, viewOf } from '../../lib/wire/views.ts'
 import { hashBytes } from './path-index.ts'
 
 /**
- * A path in either form. Hot code passes the bytes that it already has, and other code passes a
- * string.
+ * A path, either as a string or as bytes. Hot code passes the bytes that it already has, and other
+ * code passes a string.
  */
 export type AnyPath = string | EncodedPath
 
@@ -22,7 +22,10 @@ export class EncodedPath {
   #hashSeed = 0
   #isHashed = false
 
-  /** Returns the path itself if it is encoded already, and otherwise encodes it here. */
+  /**
+   * Returns `path` itself if it is encoded already. Otherwise encodes it into this instance, and
+   * returns this instance.
+   */
   of(path: AnyPath): EncodedPath {
     if (typeof path !== 'string') return path
     const maxBytes = utf8MaxLength(path)
@@ -42,7 +45,7 @@ export class EncodedPath {
     return this
   }
 
-  /** Refers to the bytes that a client sent. */
+  /** Refers to the bytes that a client sent, and replaces any malformed UTF-8 in them. */
   ofRequest(view: DataView, start: number, length: number): EncodedPath {
     this.ofRange(view, start, length).repair()
     return this

@@ -4,8 +4,8 @@ const PAGE_BITS = 12
 const PAGE_MASK = (1 << PAGE_BITS) - 1
 
 /**
- * The position of each znode in its IdList. A znode may be in only one of the lists that share an
- * instance.
+ * The position of each znode in its IdList. Several lists may share one instance, but a znode may
+ * then be in only one of them.
  */
 export class Places {
   readonly #pages: (Int32Array | undefined)[] = []
@@ -21,8 +21,9 @@ export class Places {
 }
 
 /**
- * A set of znodes in no particular order. A Set would stop the member while it grows by a million,
- * and slows down when the same id comes and goes.
+ * A set of znodes in no particular order. We don't use a Set, because a Set with a million entries
+ * blocks the event loop while it grows, and it slows down when the same id is added and deleted
+ * repeatedly.
  */
 export class IdList {
   readonly #places: Places

@@ -1,6 +1,6 @@
 /**
- * Tells which transactions are changes that clients made to znodes. Only those make a history worth
- * protecting.
+ * Tells which transactions are changes that clients made to znodes. A history is worth protecting
+ * only if it contains such changes.
  */
 import { fromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -33,8 +33,8 @@ export function isWrite(body: TxnBody): boolean {
 }
 
 /**
- * The newest zxid and time in any Stat, for a tree that comes from a snapshot. The zxid may be that
- * of the end of a session, which removed an ephemeral.
+ * The newest zxid and time in any Stat, for a tree that comes from a snapshot. The zxid may belong
+ * to a closeSession that removed an ephemeral znode, and not to a client's write.
  */
 export function newestStatChange(tree: DataTree): [Zxid, number] {
   const { columns } = tree

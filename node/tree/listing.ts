@@ -1,8 +1,8 @@
 /**
  * The names of a set of znodes, for a reply that is too long to be held in memory. A listing keeps
- * one bit for each znode, and writes the names when the client is ready for them. It still shows
- * the moment of the request: a name is copied before its znode is deleted or moved. The order of
- * names means nothing in the protocol.
+ * one bit for each znode, and writes the names when the client is ready for them. The reply still
+ * shows the state at the time of the request, because a name is copied before its znode is deleted
+ * or moved. The names may be written in any order, because the protocol doesn't define one.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -20,7 +20,10 @@ export class Listing implements Stream {
   /** The first word of `#bits` that may be non-zero. */
   #word = 0
   #leftBytes = 0
-  /** Names of znodes that have gone, and the rest of a name that was cut. These are sent first. */
+  /**
+   * The copied names of znodes that were deleted or moved, and the rest of a name that was only
+   * partly written. These are sent first.
+   */
   readonly #copied = new ByteStream()
 
   /** `nameAt` is the offset at which the name begins in each path. */
@@ -45,7 +48,10 @@ export class Listing implements Stream {
     this.#leftBytes += 4 + this.#nameBytes(id)
   }
 
-  /** Copies the name if it is still to be written. Returns the size of the copy. */
+  /**
+   * Called before a znode is deleted or moved. If its name hasn't been written to the reply yet,
+   * this copies the name to `#copied`. Returns the size of the copy.
+   */
   keep(id: number): number {
     if (((this.#bits[id >>> 5] ?? 0) & (1 << id)) === 0) return 0
     this.#bits[id >>> 5]! &= ~(1 << id)
@@ -87,7 +93,7 @@ export class Listing implements Stream {
   }
 }
 
-/** The path of a znode from `nameAt` on, as a string. */
+/** Writes the path of a znode, from the offset `nameAt` on, as a Jute string. */
 export function writeName(
   { columns, slabs }: Znodes,
   out: Writer,

@@ -47,7 +47,9 @@ export function isTtlMarker(owner: bigint): boolean {
   return (highWord(owner) & TTL_HIGH_MASK) === TTL_HIGH
 }
 
-/** The upper word of the owner of a TTL znode; the lower one is the TTL's lower half. */
+/**
+ * Returns the upper word of a TTL znode's owner. The lower word holds the lower 32 bits of the TTL.
+ */
 export function ttlOwnerHigh(ttlMs: number): number {
   return TTL_HIGH | (Math.floor(ttlMs / 0x100000000) & 0xff)
 }

@@ -1,29 +1,37 @@
 /**
  * Finds znodes by the bytes of their path. It is a hash table with open addressing, without a
- * string or an object per znode. A large index has 32 segments that each grow alone, so no single
- * insertion moves many entries. A small index has only one, because connections have their own.
+ * string or an object per znode. A large index is split into 32 segments that grow separately, so
+ * no single insertion has to move many entries. A small index has only one segment, because there
+ * can be many small indexes: a connection with watches has its own.
  */
 import { giveBack } from './give-back.ts'
 
-/** More and smaller segments would be allocated on the C library's heap, which seldom shrinks. */
+/**
+ * We use only 32 segments, because smaller ones would be allocated on the C library's heap, which
+ * seldom shrinks.
+ */
 const SEGMENT_BITS = 5
 const SEGMENTS = 1 << SEGMENT_BITS
 const SEGMENT_SHIFT = 32 - SEGMENT_BITS
 const SEGMENT_START = 32
-/** The only segment is split instead of growing beyond this size. */
+/**
+ * When an index with a single segment reaches this size, the segment is split instead of growing
+ * further.
+ */
 const SPLITS_AT_WORDS: number = 32 << 10
-/** Smaller segments never shrink. */
+/** A segment with fewer words than this never shrinks. */
 const SHRINKS_FROM_WORDS = 1024
 /** The shared placeholder for a segment without entries. It is never written. */
 const EMPTY: Int32Array = new Int32Array(2 * SEGMENT_START)
-/** Most searches end within this distance. */
+/** Most lookups end within this many words of their first slot. */
 const SEARCHED_WORDS = 14
 const LONG_PATH_BYTES = 48
 
 export class PathIndex {
   /**
-   * Pairs of a hash and id + 1, which is 0 in an empty pair. The stored hash saves reading the
-   * records of other znodes: in a large tree each of them is a cache miss.
+   * The segments. Each slot is a pair of words: a hash, and id + 1 (0 if the slot is empty). With
+   * the stored hash, a lookup can skip other znodes without reading their records, which in a large
+   * tree would each be a cache miss.
    */
   readonly #slots: Int32Array[] = [EMPTY]
   readonly #counts: number[] = [0]
@@ -35,7 +43,10 @@ export class PathIndex {
     return this.#bytes
   }
 
-  /** The pairs that may hold a path with this hash; `firstSlot` and `nextSlot` give their order. */
+  /**
+   * Returns the segment in which a path with this hash is stored. Search it with `firstSlot` and
+   * `nextSlot`.
+   */
   segment(hash: number): Int32Array {
     return this.#slots[(hash >>> SEGMENT_SHIFT) & this.#segmentMask]!
   }
@@ -99,7 +110,7 @@ export class PathIndex {
     slots[at + 1] = newId + 1
   }
 
-  /** Returns all memory at once, and forgets all entries. */
+  /** Frees all memory at once, and forgets all entries. */
   discard(): void {
     for (const [segment, slots] of this.#slots.entries()) {
       giveBack(slots)
@@ -142,7 +153,9 @@ function staggered(segment: number): number {
   return 0.94 + (0.12 * segment) / SEGMENTS
 }
 
-/** Where the search for a hash begins; it ends at an empty pair. */
+/**
+ * Returns the slot at which the search for a hash begins. The search ends at the first empty slot.
+ */
 export function firstSlot(slots: Int32Array, hash: number): number {
   return (hash << 1) & (slots.length - 1)
 }
@@ -160,8 +173,8 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 
 /**
  * Hash of a range of bytes. `seed` is drawn per process, so that clients cannot choose names that
- * collide. Each word is mixed in full: after one multiplication the next word could undo a change
- * of the highest bit, with every seed.
+ * collide. Each word is mixed completely. With only one multiplication, a client could cancel a
+ * change of the highest bit in the next word, and so produce collisions for every seed.
  */
 export function hashBytes(view: DataView, start: number, length: number, seed: number): number {
   const end = start + length

@@ -5,8 +5,8 @@ import { Field } from './columns.ts'
 import type { Znodes } from './znodes.ts'
 
 /**
- * The size limit for a quota's text, because clients write it and every change in the subtree
- * parses it. The longest valid text has 150 bytes.
+ * The size limit for the text of a quota. It is needed because clients write this text, and it is
+ * parsed for every change in the subtree. The longest valid text has 150 bytes.
  */
 const TEXT_MAX_BYTES = 1000
 
@@ -26,8 +26,8 @@ interface Size {
 }
 
 /**
- * The cache of sizes is cleared when it exceeds this many subtrees, or a total length of their
- * paths.
+ * The cache of subtree sizes is cleared when it has this many entries, or when their paths exceed
+ * `SIZES_CHARACTERS_MAX` in total.
  */
 const SIZES_MAX = 1000
 const SIZES_CHARACTERS_MAX = 1_000_000
@@ -38,9 +38,10 @@ export class Quotas {
   readonly #replaceData: (id: number, data: Uint8Array) => void
   readonly #subjects = new Set<string>()
   /**
-   * Sizes of subtrees that were counted once. Creating the statistics of a quota counts its
-   * subtree, and one multi can do so thousands of times. Without this cache that would block all
-   * members, and every later replay of their logs.
+   * A cache of the sizes of subtrees that have been counted before. Each time a quota's statistics
+   * znode is created, its subtree is counted, and one multi can do that thousands of times. Without
+   * this cache, such a multi would block all members, and would block them again whenever they
+   * replay their logs.
    */
   readonly #sizes = new Map<string, Size>()
   #sizesCharacters = 0
@@ -227,7 +228,10 @@ export class Quotas {
   }
 }
 
-/** Checks one figure against its limits. If there is a hard limit, the soft one is ignored. */
+/**
+ * Checks a znode count or a byte count against its limits. If there is a hard limit, the soft one
+ * is ignored.
+ */
 function over(
   subject: string,
   what: 'count' | 'bytes',

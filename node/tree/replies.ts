@@ -52,7 +52,9 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
   out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)
 }
 
-/** The size of the vector of child names. The count stops once it is above `mostBytes`. */
+/**
+ * The size of the vector of child names. Counting stops as soon as the size exceeds `mostBytes`.
+ */
 export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): number {
   const knownBytes = tree.replies.childNamesBytes(id)
   if (knownBytes !== undefined) return 4 + knownBytes
@@ -66,8 +68,8 @@ export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): 
 }
 
 /**
- * The names of the children as a vector of strings. Writes little more than `mostBytes`, and
- * returns the remaining names, if there are any.
+ * Writes the names of the children as a vector of strings. It stops shortly after `mostBytes`, and
+ * returns a listing of the remaining names, if there are any.
  */
 export function writeChildNames(
   tree: DataTree,
@@ -79,7 +81,8 @@ export function writeChildNames(
   const nameAt = columns.get(id, Field.pathLength) + 1
   const end = out.int(tree.childCount(id)).length + mostBytes
   let child = tree.firstChild(id)
-  // The hot loop of getChildren: it looks up the page of a child once, for its name and sibling.
+  // This is the hot loop of getChildren, so it looks up each child's page only once, for both the
+  // name and the next sibling.
   while (child >= 0 && out.length < end) {
     const page = columns.page(child)
     const base = columns.base(child)

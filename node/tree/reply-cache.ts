@@ -1,18 +1,24 @@
 /**
  * Large values and lists of children that are read repeatedly, serialized once for all readers
  * (docs/internals/tree.md "Shared replies"). The cache holds neither Stats nor permissions, and
- * `Znodes` reports every change to it. Replies that it doesn't hold come from the tree.
+ * `Znodes` reports every change to it. Replies that aren't in the cache are written from the tree.
  */
 import { CHILD_BYTES, ChildList, type Records } from './child-list.ts'
 import { Field } from './columns.ts'
 import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
 
-/** Smaller lists and values are copied from the tree about as quickly as they are looked up. */
+/**
+ * Lists and values below these sizes aren't cached, because copying them from the tree is about as
+ * quick as a cache lookup.
+ */
 export const SHARED_CHILDREN_LEAST = 32
 const SHARED_VALUE_LEAST_BYTES: number = 32 << 10
 /** An entry that hasn't been read for this long is evicted. */
 export const UNUSED_MAX_MS = 120_000
-/** The limit of entries. An eviction sorts all of them, and must not hold up clients. */
+/**
+ * The maximum number of entries. It is limited because an eviction sorts all entries, which must
+ * not hold up clients.
+ */
 const ENTRIES_MAX = 8192
 /** An eviction shrinks the cache to this share of its limits, so that evictions are rare. */
 const KEPT_PART: number = 3 / 4
@@ -47,7 +53,7 @@ export class ReplyCache {
     this.#tree = tree
   }
 
-  /** The memory in use, including older versions that are still being sent. */
+  /** The memory in use, including outdated values and lists that are still being sent. */
   get heldBytes(): number {
     return this.#account.bytes - this.#unfilledBytes
   }
@@ -68,7 +74,10 @@ export class ReplyCache {
     this.limit(0, this.#nowMs)
   }
 
-  /** The value of a znode. Retain or copy it before the tree or the cache is used again. */
+  /**
+   * Returns the cached value of a znode, or undefined if the caller must read it from the tree.
+   * Retain or copy it before the tree or the cache is used again.
+   */
   value(id: number): SharedBytes | undefined {
     const { columns, slabs } = this.#tree
     const length = columns.get(id, Field.dataLength)
@@ -86,7 +95,10 @@ export class ReplyCache {
     return entry.value
   }
 
-  /** The names of a znode's children, without their count. It is valid for as long as a `value`. */
+  /**
+   * Returns the cached names of a znode's children, without their count. As with `value`, retain or
+   * copy the result before the tree or the cache is used again.
+   */
   childNames(id: number): SharedBytes | undefined {
     const count = this.#tree.columns.get(id, Field.childCount)
     if (count < SHARED_CHILDREN_LEAST) return undefined

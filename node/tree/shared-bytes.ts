@@ -44,7 +44,10 @@ export class SharedBytes {
     if (!this.#isAbandoned) giveBack(this.bytes)
   }
 
-  /** Releases bytes that a closing socket may still read. Only the garbage collector frees them. */
+  /**
+   * Releases bytes that a closing socket may still read. The bytes are then left to the garbage
+   * collector, instead of being freed at once.
+   */
   abandon(): void {
     this.#isAbandoned = true
     this.release()

@@ -11,14 +11,14 @@ const FIRST_UNITS = 1 << 14
 const OFFSET_MASK = SLAB_UNITS - 1
 const SLABS_MAX = 1 << (32 - SLAB_UNIT_BITS)
 /**
- * Up to 1 KiB every multiple of 4 bytes has a free list of its own. Above that there are eight
- * lists per doubling.
+ * For blocks up to 1 KiB, every multiple of 4 bytes has its own free list. For larger blocks, there
+ * are eight lists between each power of two and the next.
  */
 const EXACT_UNITS = 256
 const CLASSES = EXACT_UNITS + 1 + 8 * 24
 /**
- * What a slab keeps for each size: its first free block, and the previous and next slab in the
- * chain.
+ * The offsets of the words that a slab keeps for each size class: its first free block, and the
+ * previous and next slab with free blocks of that size.
  */
 const FIRST = 0
 const PREVIOUS = 1
@@ -26,8 +26,8 @@ const NEXT = 2
 const WORDS = 3
 
 /**
- * Free blocks aren't worth compacting until they take more memory than this, which is more than the
- * current slab can have.
+ * Free blocks aren't worth compacting until they take more memory than this. It is more than a
+ * whole slab, because the current slab is never compacted.
  */
 const SPARE_BYTES: number = 6 << 20
 
@@ -39,16 +39,19 @@ export const NO_BLOCK = 0
  * that the garbage collector does not walk a million znodes.
  *
  * Each slab keeps its free blocks in lists by size. A slab without used blocks is released as a
- * whole. Otherwise values that grow over weeks would leave free blocks of all their former sizes
- * behind. If a few blocks keep slabs in use, `compaction.ts` moves them. A block larger than a
- * quarter of a slab gets an array of its own.
+ * whole, because values that grow over weeks would otherwise leave free blocks of all their former
+ * sizes behind. If a few blocks keep slabs in use, `compaction.ts` moves them. A block larger than
+ * a quarter of a slab gets an array of its own.
  */
 export class Slabs {
   readonly #slabs: (Uint8Array | undefined)[] = []
   readonly #views: (DataView | undefined)[] = []
   readonly #lists: (Int32Array | undefined)[] = []
   readonly #usedUnits: number[] = []
-  /** Units of each slab that were ever handed out. The operating system has not mapped the rest. */
+  /**
+   * For each slab, how many units were ever handed out. The operating system has not mapped the
+   * rest.
+   */
   readonly #touchedUnits: number[] = []
   /** Slabs whose blocks are being moved. They hand out no blocks. */
   readonly #isRetired: boolean[] = []
@@ -61,7 +64,7 @@ export class Slabs {
   /** The slab that new blocks are cut from, and the first unit not yet handed out. */
   #current = -1
   #nextUnit = 0
-  /** The current size of that slab, in units. */
+  /** The size of the `#current` slab, in units. */
   #currentUnits = 0
   #usedBytes = 0
   #freeBytes = 0
@@ -141,8 +144,9 @@ export class Slabs {
   }
 
   /**
-   * Chooses the slabs that are least used. Their blocks must then be moved. A slab is released only
-   * with its last block, so the copies need memory meanwhile: a sixteenth of all blocks at most.
+   * Retires the least used slabs, so that they hand out no more blocks. The caller must then move
+   * their blocks. A slab is released only when its last block has been moved, so the copies need
+   * extra memory meanwhile. That is limited to a sixteenth of all blocks.
    */
   retireSparsest(): void {
     const share = (slot: number): number => this.#usedUnits[slot]! / this.#touchedUnits[slot]!
@@ -171,13 +175,14 @@ export class Slabs {
     return copy
   }
 
-  /** Returns all memory at once. No block may be used afterwards. */
+  /** Frees all memory at once. No block may be used afterwards. */
   discard(): void {
     for (const slab of this.#slabs) if (slab !== undefined) giveBack(slab)
   }
 
   /**
-   * The array that holds a block, until the next allocation; its first byte is at `offset(ref)`.
+   * Returns the array that holds a block, which begins at `offset(ref)`. The array is valid until
+   * the next allocation.
    */
   bytes(ref: number): Uint8Array {
     return this.#slabs[ref >>> SLAB_UNIT_BITS]!

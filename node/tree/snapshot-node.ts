@@ -32,7 +32,7 @@ const PERSISTED = [
 const STAT_PERSISTED_BYTES = PERSISTED.length * 4
 
 /**
- * The size of a record without its path and value, which leaves their lengths, aclId and
+ * The size of a record without the bytes of its path and value: two length fields, aclId and
  * StatPersisted.
  */
 export const SNAPSHOT_NODE_BYTES: number = 4 + 4 + 8 + STAT_PERSISTED_BYTES
@@ -79,7 +79,7 @@ export function readSnapshotNode(tree: DataTree, reader: Reader): void {
   const dataStart = reader.rangeStart
   const aclHigh = reader.int()
   const aclId = reader.int()
-  // Damage is detected only by the checksum after the tree. Until then no value can be trusted.
+  // Check the id here, because the checksum that detects damage comes only after the whole tree.
   if (aclHigh !== aclId >> 31) {
     throw new JuteError(`unreasonable ACL id ${fromWords(aclHigh, aclId)}`)
   }

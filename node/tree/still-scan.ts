@@ -6,8 +6,8 @@ import type { Znodes } from './znodes.ts'
 const SAVED_START_BYTES = 4096
 
 /**
- * The tree as it was at one moment, for a long scan while the tree changes. If a znode changes
- * before the scan has reached it, its old record is saved first.
+ * Lets a long scan see the tree as it was at one moment, although the tree keeps changing. If a
+ * znode changes before the scan has reached it, its old record is saved first.
  */
 export class StillScan {
   /**
@@ -16,7 +16,10 @@ export class StillScan {
   hasOverflowed = false
   readonly #znodes: Znodes
   readonly #savedMaxBytes: number
-  /** Znodes whose record is written or saved, and newer znodes. */
+  /**
+   * Marks the znodes that the scan must skip: those already written or saved, and those created
+   * after it began.
+   */
   readonly #done = new Marks()
   /** Saved records, parents before their children. */
   readonly #saved = new Writer(SAVED_START_BYTES)
@@ -50,7 +53,8 @@ export class StillScan {
   }
 
   /**
-   * Writes the record of a znode that the scan has reached, unless it is written, saved or newer.
+   * Writes the record of a znode that the scan has reached, unless it was already written or saved,
+   * or was created after the scan began.
    */
   visit(writer: Writer, id: number): void {
     if (!this.#done.has(id)) this.#write(writer, id)

@@ -1,6 +1,7 @@
 /**
  * Parts of replies that stay in the tree until their client is ready for them. A stream still shows
- * the moment of its request, because the tree tells it to copy what is about to change.
+ * the state at the time of its request, because the tree tells it to copy any data that is about to
+ * change.
  */
 import { Ring } from '../../lib/base/ring.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -31,8 +32,8 @@ export class Streams {
   /** The values that are being streamed, by the id of their znode. */
   readonly values: Map<number, Keeper> = new Map()
   /**
-   * Called with the size of each copy as soon as it is made, because one transaction can cause
-   * many. The callback may close streams.
+   * Called with the size of each copy as soon as the copy is made, because a single transaction can
+   * cause many copies. The callback may close streams.
    */
   onCopied: (bytes: number) => void = () => {}
 

@@ -27,9 +27,12 @@ export interface Watcher {
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const
 const ALL_MODES = WatchMode.standard | WatchMode.persistent | WatchMode.recursive
 
-/** The record of a watched path. `first` begins the list of its watches. */
+/** The fields of the record of a watched path. `first` begins the list of its watches. */
 const Path = { ref: 0, length: 1, hash: 2, first: 3, count: 4, words: 5 } as const
-/** The record of a watch. It is in the list of its path and in that of its connection. */
+/**
+ * The fields of the record of a watch. Each watch is in two linked lists: one for its path, and one
+ * for its connection.
+ */
 const Watch = {
   path: 0,
   holder: 1,
@@ -63,8 +66,9 @@ interface Holder {
   first: number
   count: number
   /**
-   * Finds its watches by the ids of their paths. Unlike one index for all connections, it stays in
-   * the processor's cache during setWatches, and is dropped as a whole when the connection ends.
+   * Finds the connection's watches by the ids of their paths. Each connection has its own index,
+   * because a small index stays in the processor's cache during setWatches, and can be dropped as a
+   * whole when the connection ends.
    */
   index: PathIndex | undefined
   /** The memory of its watches, counted as if no other connection watched the same paths. */
@@ -89,7 +93,10 @@ export class WatchTable {
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
-  /** Counts recursive watches by the length of their path, so that few ancestors are looked up. */
+  /**
+   * How many recursive watches there are for each path length. `collect` skips the ancestors whose
+   * length has none.
+   */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
   /** The size of all holders' indexes. */
   #indexBytes = 0
@@ -172,8 +179,8 @@ export class WatchTable {
   }
 
   /**
-   * Stops counting a connection's watches as held, and returns a generator that removes them in
-   * steps.
+   * Removes all watches of a connection. They stop counting towards `heldBytes` at once, and the
+   * returned generator deletes them in steps.
    */
   removeWatcher(watcher: Watcher): Generator<string> {
     const holder = this.#holderOf.get(watcher)
@@ -197,8 +204,9 @@ export class WatchTable {
   }
 
   /**
-   * Adds each connection that has to be notified of a change of `path` to `out`, once, and consumes
-   * one-shot registrations. Recursive ones at ancestors count unless `exactOnly`.
+   * Finds the connections that must be notified of a change of `path`, and adds each of them to
+   * `out` once. One-shot watches are removed. Recursive watches on ancestors of `path` are
+   * included, unless `exactOnly` is set.
    */
   collect(path: AnyPath, out: Watcher[], exactOnly: boolean): void {
     if (this.size === 0) return
@@ -245,7 +253,7 @@ export class WatchTable {
     return this.#slabs.isSparse || this.#paths.hasEmptyPages || this.#watches.hasEmptyPages
   }
 
-  /** Returns unused memory, in steps. Records stay in place: new watches fill the gaps. */
+  /** Frees unused memory, in steps. Records aren't moved, because new watches fill the gaps. */
   *compact(): Generator<undefined> {
     yield* this.#paths.dropEmptyPages()
     yield* this.#watches.dropEmptyPages()
@@ -337,8 +345,8 @@ export class WatchTable {
   }
 
   /**
-   * Adds a watch. It looks up each page only once, because a reconnect storm spends its time here
-   * and in `#removeModes`.
+   * Adds a watch. It looks up each page only once, because this method and `#removeModes` take most
+   * of the time when many clients reconnect.
    */
   #addWatch(pathId: number, holder: Holder, mode: number): void {
     const watches = this.#watches

@@ -83,7 +83,8 @@ export class Watches {
     zxid: bigint,
   ): void {
     if (this.size === 0) return
-    // A connection gets one NodeDeleted, though the one-shot watches of both tables are consumed.
+    // A connection gets only one NodeDeleted, even if it has both a data watch and a child watch.
+    // Both watches are used up.
     const reached = this.#reached
     this.data.collect(path, reached, false)
     const ofData = reached.length

@@ -24,7 +24,7 @@ const MOVED_CHILDREN_MAX = 50_000
  */
 const INDEXED_BYTES = 24
 
-/** What a znode adds to `footprintBytes`. A `dataLength` of -1 is null. */
+/** Returns how much a znode adds to `footprintBytes`. A `dataLength` of -1 means a null value. */
 export function znodeBytes(pathLength: number, dataLength: number): number {
   const blocksBytes = blockBytes(pathLength) + blockBytes(Math.max(0, dataLength))
   return ZNODE_WORDS * 4 + INDEXED_BYTES + blocksBytes
@@ -49,7 +49,7 @@ export class Znodes {
   #count = 0
   #isDiscarded = false
   #approximateBytes = 0
-  /** How many more bytes all paths take in UTF-8 than they have characters in Java. */
+  /** The total length of all paths in UTF-8 bytes, minus their total length in Java characters. */
   #encodingBytes = 0
 
   constructor(hashSeed: number) {
@@ -93,7 +93,7 @@ export class Znodes {
     return this.slabs.isSparse || this.columns.isSparse
   }
 
-  /** Returns unused memory, in steps. The tree may change between two of them. */
+  /** Frees unused memory, in steps. The tree may change between two steps. */
   *compact(onMoved: OnMoved): Generator<undefined> {
     yield* this.columns.compact(id => {
       if (this.childCount(id) <= MOVED_CHILDREN_MAX) this.relocate(id, onMoved)
@@ -101,7 +101,10 @@ export class Znodes {
     yield* compactSlabs(this.slabs, this.columns, [Field.pathRef, Field.dataRef])
   }
 
-  /** Returns all memory at once, unless it is still being read. The tree is unusable afterwards. */
+  /**
+   * Frees all memory at once, unless a scan or a stream is still reading the tree. The tree is
+   * unusable afterwards.
+   */
   discard(): void {
     this.replies.clear()
     if (this.columns.isScanned || this.streams.size > 0) return
@@ -184,7 +187,9 @@ export class Znodes {
     return first < 0 ? 0 : this.childCount(id) - this.columns.get(first, Field.previous)
   }
 
-  /** Tells the ancestors of `parent` that it has gained or lost a child. */
+  /**
+   * Updates the descendant counts of the ancestors of `parent`, which has gained or lost a child.
+   */
   #countInAncestors(parent: number, change: 1 | -1): void {
     const { columns } = this
     for (let id = this.parent(parent); id !== NO_PARENT; id = this.parent(id)) {
@@ -295,8 +300,8 @@ export class Znodes {
     else columns.set(parent, Field.firstChild, next)
     if (next > 0) columns.set(next - 1, Field.previous, previous)
     columns.set(parent, Field.childCount, columns.get(parent, Field.childCount) - 1)
-    // A scan may point to this record. So `next` stays, and `firstChild`, now unused, keeps the
-    // parent.
+    // The cursor of a scan may point to this record, and must be able to move on from it. So leave
+    // `next` as it is, and store the parent in `firstChild`, which is no longer needed.
     columns.set(id, Field.firstChild, parent)
     const pathLength = columns.get(id, Field.pathLength)
     const dataLength = Math.max(0, columns.get(id, Field.dataLength))
@@ -330,7 +335,7 @@ export class Znodes {
     this.#approximateBytes += size - before
   }
 
-  /** Gives a znode other than the root a lower id, and returns that. */
+  /** Moves a znode other than the root to a lower id, and returns the new id. */
   protected relocate(id: number, onMoved: OnMoved): number {
     const { columns } = this
     this.streams.beforeIdEnds(id)
@@ -351,7 +356,10 @@ export class Znodes {
     return newId
   }
 
-  /** The hash of a znode's path. It may be a znode of another tree. */
+  /**
+   * The hash of a znode's path. Pass another tree as the second argument to hash one of its znodes
+   * with this tree's seed.
+   */
   pathHash(id: number, { columns, slabs }: Znodes = this): number {
     const ref = columns.get(id, Field.pathRef)
     return this.hashOf(slabs.view(ref), slabs.offset(ref), columns.get(id, Field.pathLength))
