@@ -37,13 +37,16 @@ export class Candidates {
 
   /** Returns whether the members that are passed over have changed. */
   review(takesPart: (id: PeerId) => boolean): boolean {
-    const { failedLeaders, members, options } = this.#core
+    const { disk, failedLeaders, members, options } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
       isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
     // A vote for a candidate that too many others pass over would only block the election.
     const isBlocked = (candidate: PeerId): boolean =>
       !isQuorum(id => ((this.#objections.get(id) ?? 0) & this.#bitOf(candidate)) === 0)
-    const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver
+    // A member that has lost its disk votes only once it has heard every voter. Passing one over
+    // would undo that, and the writes that only this voter still holds could be lost.
+    const hasLostDisk = disk.isBlank || disk.hasHeardAll
+    const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver && !hasLostDisk
     const passedOver: PeerId[] = []
     for (const id of isOn
       ? new Set([...failedLeaders.ids, ...members.voters.filter(isBlocked)])

@@ -152,7 +152,8 @@ export class Election {
    */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
-    return this.#candidates.isPassedOver(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
+    const own = this.#candidates.isPassedOver(this.#core.me) ? { ...vote, leader: NO_VOTE } : vote
+    return this.#disks.votesForLostHistory.reduce((a, b) => (this.#isBetter(b, a) ? b : a), own)
   }
 
   /** The candidates have changed. Votes for the best of them, or for `start` if none is better. */
@@ -313,15 +314,13 @@ export class Election {
     const { voting } = this.#core
     const overheard = this.#disks.regainVoteByAll()
     if (overheard === undefined) return
-    const ballots = [...overheard.values()]
-    for (const { round } of ballots) if (round > voting.round) voting.catchUp(round)
+    this.#reviewCandidates()
+    for (const { round } of overheard.values()) if (round > voting.round) voting.catchUp(round)
     this.#received.clear()
     for (const [id, ballot] of overheard) {
       if (ballot.round === this.#core.voting.round) this.#received.set(id, ballot)
     }
-    const own = this.#ownVote()
-    const best = ballots.reduce<Vote>((a, b) => (this.#isBetter(b, a) ? b : a), own)
-    this.#propose(best, 'best that is left')
+    this.#propose(this.#ownVote(), 'best that is left')
     this.#evaluate()
   }
 

@@ -63,6 +63,15 @@ export class DiskRules {
       : vote
   }
 
+  /**
+   * The votes that gave this member its own vote back. Its disk no longer shows what it has
+   * acknowledged, so in every round it must support a history as good as the best of these.
+   */
+  get votesForLostHistory(): readonly Vote[] {
+    if (!this.#core.disk.hasHeardAll) return []
+    return [...this.#overheard.values()].filter(({ leader }) => !this.#voteless.has(Number(leader)))
+  }
+
   isFit({ leader }: Vote): boolean {
     return !this.#verdict.unfit.has(Number(leader))
   }

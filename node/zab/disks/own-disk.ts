@@ -147,6 +147,11 @@ export class OwnDisk {
     return this.#isIncomplete || this.isReplaced
   }
 
+  /** Whether this member has a vote only because it has heard every other voter. */
+  get hasHeardAll(): boolean {
+    return this.#hasHeardAll
+  }
+
   /**
    * The current epoch that this member reports to others. If the log has lost transactions, the
    * epoch files may be newer than the log, so the epoch of the last transaction is used.

@@ -16,6 +16,13 @@ export const CONSENSUS: readonly Mutant[] = [
     scene: 'lost disk',
   },
   {
+    name: 'a member that has lost its disk passes over the best history',
+    file: 'node/zab/candidates.ts',
+    find: 'const hasLostDisk = disk.isBlank || disk.hasHeardAll',
+    replace: 'const hasLostDisk = false',
+    scene: 'lost disk, and the best history fails to lead',
+  },
+  {
     name: 'an epoch is used twice',
     file: 'node/zab/epochs.ts',
     find: 'this.#epoch = ownAcceptedEpoch + 1',

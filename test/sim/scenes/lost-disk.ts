@@ -4,10 +4,12 @@
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
+import type { Machine } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
 import type { Scene } from './scene.ts'
 
 const TURNS = 3
+const RESTARTS = 8
 
 export const lostDisk: Scene = {
   name: 'lost disk',
@@ -19,7 +21,41 @@ export const lostDisk: Scene = {
   },
 }
 
-async function lose(ensemble: Ensemble): Promise<void> {
+/** The third voter is heard, but fails to lead. The others must not pass it over. */
+export const lostDiskAndFailedLeader: Scene = {
+  name: 'lost disk, and the best history fails to lead',
+  size: { voters: 3, observers: 0, clients: 2 },
+  play: async ensemble => {
+    const { net, workload, world } = ensemble
+    workload.everyMs = 30
+    const { behind, holder, unlucky } = await leaveOneBehind(ensemble)
+    // The newest writes aren't in the holder's note of what was committed, so no report shows them.
+    holder.keepOff(true)
+    unlucky.keepOff(false)
+    unlucky.isHarmed = true
+    unlucky.volume.become(new Volume())
+    const effect = world.random.pick(['reject', 'drop'] as const)
+    const open = net.add({ to: holder.id, port: 'quorum', effect })
+    for (const machine of [holder, unlucky, behind]) machine.start()
+    // After a restart the holder has forgotten its failure, and stands for election again.
+    for (let turn = 0; turn < RESTARTS; turn++) {
+      await ensemble.run(200 + world.random.int(2000))
+      holder.keepOff(false)
+      holder.start()
+    }
+    open()
+    await ensemble.rest()
+  },
+}
+
+interface Parts {
+  readonly behind: Machine
+  readonly unlucky: Machine
+  readonly holder: Machine
+}
+
+/** Stops one voter, and lets the other two acknowledge some writes. */
+async function leaveOneBehind(ensemble: Ensemble): Promise<Parts> {
   const { machines, workload, world } = ensemble
   const { random } = world
   await ensemble.settle(machines)
@@ -31,6 +67,13 @@ async function lose(ensemble: Ensemble): Promise<void> {
   workload.isOn = true
   const { writes } = ensemble
   await ensemble.until('two members answer writes', () => ensemble.writes > writes + 5)
+  return { behind, unlucky, holder }
+}
+
+async function lose(ensemble: Ensemble): Promise<void> {
+  const { workload, world } = ensemble
+  const { random } = world
+  const { behind, holder, unlucky } = await leaveOneBehind(ensemble)
   // Members note about once a second what was committed. Without the newest note, as after a power
   // loss, nothing shows that a log is missing.
   workload.isOn = false

@@ -14,7 +14,7 @@ import { IN_FLIGHT } from './in-flight.ts'
 import { JOINING } from './joining.ts'
 import { LEADERS } from './leaders.ts'
 import { LEASES } from './leases.ts'
-import { lostDisk } from './lost-disk.ts'
+import { lostDisk, lostDiskAndFailedLeader } from './lost-disk.ts'
 import { lostMajority } from './lost-majority.ts'
 import { ORACLE } from './oracle.ts'
 import { PLANNED_STOPS } from './planned-stops.ts'
@@ -34,6 +34,7 @@ export const SCENES: readonly Scene[] = [
   unawareLeader,
   deposedLeader,
   lostDisk,
+  lostDiskAndFailedLeader,
   lostMajority,
   foreignDisk,
   clone,
