@@ -387,7 +387,10 @@ export class Learner {
 
   #depose(): void {
     if (this.#servedBy !== undefined) {
-      this.#core.leave(`observer master ${this.#servedBy} is silent (${this.#phase})`)
+      const reason = `observer master ${this.#servedBy} is silent (${this.#phase})`
+      // A master sends nothing while it searches its log. Each failure gives the next more time.
+      if (this.#watch.isServed) this.#core.leave(reason)
+      else this.#core.leaveFailed(this.#servedBy, reason)
       return
     }
     const reason = `leader ${this.leader} is silent or stuck, and a quorum agrees`
