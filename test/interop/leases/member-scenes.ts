@@ -117,9 +117,10 @@ export const MEMBER_SCENES: readonly Scene[] = [
   timedFault('quorum-lost', 15, loseQuorum),
   timedFault('minority-of-five', 30, cut(4, 5), { voters: 5 }),
   timedFault('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
-  // The pause is longer than a lease, and far shorter than syncLimit.
+  // The pause is longer than a lease, and far shorter than syncLimit and leader.timeoutMs.
   timedFault('leader-paused-sync-30', 14, suspend(3), {
     syncLimit: 30,
+    leaderTimeoutMs: 60_000,
     expects: 'stays',
     sessions: patientSessions,
   }),

@@ -57,6 +57,7 @@ function configOf(scene: Scene, ensemble: Ensemble, member: Member): string {
     'tickTime=2000',
     'initLimit=10',
     `syncLimit=${scene.syncLimit ?? 5}`,
+    ...(scene.leaderTimeoutMs ? [`leader.timeoutMs=${scene.leaderTimeoutMs}`] : []),
     ...(scene.settings ?? []),
     `dataDir=${member.dataDir}`,
     `peerType=${member.plan.role}`,

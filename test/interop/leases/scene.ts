@@ -23,6 +23,7 @@ export interface Scene {
   readonly observer?: 'of the leader' | 'of member 2'
   /** Default: 5. */
   readonly syncLimit?: number
+  readonly leaderTimeoutMs?: number
   /** More lines for zoo.cfg. */
   readonly settings?: readonly string[]
   /** These members run version 0.2, and the scene is not played on Apache. */
