@@ -34,6 +34,8 @@ export interface DelayReport {
   readonly answersChecks: boolean
   /** Whether the sender has recently handed over the leadership because it was slow. */
   readonly hasYielded: boolean
+  /** Whether the sender's quorum links carry so much that they may fill the network's queues. */
+  readonly hasHeavyTraffic: boolean
   readonly links: readonly LinkReport[]
 }
 
@@ -47,7 +49,8 @@ export interface DelayFrame {
 export function encodeDelayFrame({ isAnswer, report, sequence }: DelayFrame): Uint8Array {
   const writer = new Writer(64).int(MARK).boolean(isAnswer).int(sequence)
   writer.int(microseconds(report.cpuMs)).int(microseconds(report.diskMs))
-  writer.boolean(report.answersChecks).boolean(report.hasYielded).int(report.links.length)
+  writer.boolean(report.answersChecks).boolean(report.hasYielded).boolean(report.hasHeavyTraffic)
+  writer.int(report.links.length)
   for (const link of report.links) {
     writer.int(link.to).int(microseconds(link.leastMs)).int(microseconds(link.meanMs))
     writer.boolean(link.isSilent).boolean(link.isPortClosed)
@@ -79,6 +82,7 @@ export function readDelayFrame(content: Uint8Array): DelayFrame | undefined {
         diskMs: ms(),
         answersChecks: reader.boolean(),
         hasYielded: reader.boolean(),
+        hasHeavyTraffic: reader.boolean(),
         links: reader.vector(link) ?? [],
       },
     }

@@ -17,6 +17,7 @@ function reportsOf(
     diskMs: 2,
     answersChecks: true,
     hasYielded: false,
+    hasHeavyTraffic: false,
     links: VOTERS.filter(to => to !== id).map(to => {
       const [leastMs, meanMs] = links[`${Math.min(id, to)}${Math.max(id, to)}`] ?? [1, 1]
       return { to, leastMs, meanMs, isSilent: false, isPortClosed: false }
@@ -46,6 +47,15 @@ test('a write takes as long as the fastest quorum of its leader', () => {
 test('a busy leader is no slower than another one would be, and is not named', () => {
   const busy = reportsOf({ 13: [1, 150], 23: [1, 150] }, { 3: { cpuMs: 90 } })
   deepEqual([estimates(busy), named(busy)], [[2, 2, 3], []])
+})
+
+test('a leader that fills its uplink is not blamed, but a lossy follower beside it is', () => {
+  const heavy = { hasHeavyTraffic: true }
+  const snapshot = reportsOf({ 13: [1, 400], 23: [1, 400] }, { 1: heavy, 3: heavy })
+  deepEqual([estimates(snapshot), named(snapshot)], [[3, 3, 3], []])
+  deepEqual(named(reportsOf({ 12: [1, 400], 23: [1, 400] }, { 1: heavy, 3: heavy })), [
+    'network 2 1,3',
+  ])
 })
 
 test('a finding names the member if all its links are slow, and otherwise the link', () => {

@@ -44,6 +44,14 @@ export function diskDelayMs(reports: Reports, id: PeerId): number {
   return Math.max(0, diskMs - 2 * cpuMs)
 }
 
+/**
+ * Whether the member may cause the queues on its links itself, by sending or receiving a snapshot
+ * or many writes. Another member in its place would do the same, so it isn't blamed for them.
+ */
+export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
+  return reports.get(id)?.hasHeavyTraffic === true
+}
+
 /** Combines what both ends have measured. Undefined if neither has. */
 export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | undefined {
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
@@ -78,7 +86,8 @@ export function writeMsUnder(
     const link = id === leader ? undefined : linkBetween(reports, leader, id)
     if (link === undefined || isPortClosed(reports, id, leader)) continue
     const atMemberMs = cpuDelayMs(reports, id) + diskDelayMs(reports, id)
-    loggedMs.set(id, link.distanceMs + link.jitterMs + atMemberMs)
+    const jitterMs = hasHeavyTraffic(reports, leader) ? 0 : link.jitterMs
+    loggedMs.set(id, link.distanceMs + jitterMs + atMemberMs)
   }
   const enough = [...loggedMs.values()].filter(limitMs =>
     isQuorum(id => (loggedMs.get(id) ?? Number.POSITIVE_INFINITY) <= limitMs),

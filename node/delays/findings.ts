@@ -1,7 +1,7 @@
 /** Names the members and links that are to blame for slow requests. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
-import { cpuDelayMs, isPortClosed, linkBetween, type Reports } from './estimate.ts'
+import { cpuDelayMs, hasHeavyTraffic, isPortClosed, linkBetween, type Reports } from './estimate.ts'
 
 /** A longer round trip counts as a fault, because no two places on earth are this far apart. */
 const DISTANCE_MOST_MS = 500
@@ -16,7 +16,17 @@ export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonl
     const others = ids.filter(id => isPortClosed(reports, id, member))
     if (others.length > 0) findings.push({ kind: 'quorumPort', member, others, delayMs: 0 })
   }
-  return [...findings, ...linkFindings(measuredLinks(reports, ids), ids, voters)]
+  const ofLinks = linkFindings(measuredLinks(reports, ids), ids, voters)
+  return [...findings, ...ofLinks.filter(finding => !isCausedByTraffic(reports, finding))]
+}
+
+/** Whether the ensemble's own traffic explains a finding about a member's network or a link. */
+function isCausedByTraffic(reports: Reports, { kind, member, others }: DelayFinding): boolean {
+  const isFar = others.some(
+    other => (linkBetween(reports, member, other)?.distanceMs ?? 0) > DISTANCE_MOST_MS,
+  )
+  const named = kind === 'link' ? [member, ...others] : [member]
+  return !isFar && named.every(id => hasHeavyTraffic(reports, id))
 }
 
 interface MeasuredLink {

@@ -12,6 +12,7 @@ export class LinkMeter {
   readonly #roundTrips = new Samples(DISTANCE_WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
   #heardAtMs = Number.NEGATIVE_INFINITY
+  #leastMs = Number.POSITIVE_INFINITY
 
   pinged(sequence: number, nowMs: number): void {
     if (this.#unanswered.push({ sequence, sentAtMs: nowMs }) > UNANSWERED_MAX) {
@@ -35,16 +36,24 @@ export class LinkMeter {
     }
   }
 
+  /**
+   * Takes the shortest recent round trip as the distance. The distance doesn't grow during heavy
+   * traffic, because a queue that never empties would look like a longer way.
+   */
+  updateDistance(hasHeavyTraffic: boolean): void {
+    const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))
+    this.#leastMs = hasHeavyTraffic ? Math.min(this.#leastMs, leastMs) : leastMs
+  }
+
   /** The current figures of the link. Undefined before the first answer. */
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
-    const all = this.#roundTrips.since(Number.NEGATIVE_INFINITY)
-    if (all.length === 0) return undefined
+    if (!Number.isFinite(this.#leastMs)) return undefined
     const recent = this.#roundTrips.since(nowMs - WINDOW_MS)
     // A ping that is still on its way will take at least as long as it has so far.
     const answeredMs = meanOf(recent)
     const late = this.#unanswered.map(each => nowMs - each.sentAtMs).filter(ms => ms > answeredMs)
     return {
-      leastMs: Math.min(...all),
+      leastMs: this.#leastMs,
       meanMs: meanOf([...recent, ...late]),
       isSilent: nowMs - this.#heardAtMs > WINDOW_MS,
     }

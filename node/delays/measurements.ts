@@ -17,6 +17,11 @@ export const PING_EVERY_MS = 1000
 const REPORT_KEPT_MS = 30_000
 /** A missing election connection is opened again after this many pings. */
 const REOPEN_EVERY = 5
+/**
+ * Traffic from this rate upwards can fill a thin link. TCP doesn't reach it on a link that loses
+ * enough packets to be reported.
+ */
+const HEAVY_BYTES_PER_SECOND = 250_000
 /** Larger than any ensemble. */
 const PEERS_MAX = 1024
 
@@ -30,6 +35,8 @@ export interface DelayNetwork {
   answerChecks(isOn: boolean): void
   /** Tries to connect to a member's quorum port. `done` is never called synchronously. */
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void
+  /** The bytes that the quorum links have sent and received since the last call. */
+  takeMovedBytes(): number
 }
 
 /** This member's place in the ensemble at one moment. */
@@ -56,10 +63,18 @@ export class Measurements {
   readonly #unable = new Set<PeerId>()
   readonly #lateness = new Samples(WINDOW_MS)
   readonly #logWrites = new Samples(WINDOW_MS)
+  readonly #movedBytes = new Samples(WINDOW_MS)
   #writtenMs = 0
   #writes = 0
   #sequence = 0
-  #own: DelayReport = { cpuMs: 0, diskMs: 0, answersChecks: false, hasYielded: false, links: [] }
+  #own: DelayReport = {
+    cpuMs: 0,
+    diskMs: 0,
+    answersChecks: false,
+    hasYielded: false,
+    hasHeavyTraffic: false,
+    links: [],
+  }
 
   constructor(me: PeerId, network: DelayNetwork) {
     this.#me = me
@@ -133,6 +148,9 @@ export class Measurements {
     this.#lateness.add(lateMs, nowMs)
     if (this.#writes > 0) this.#logWrites.add(this.#writtenMs / this.#writes, nowMs)
     this.#writes = this.#writtenMs = 0
+    this.#movedBytes.add(this.#network.takeMovedBytes(), nowMs)
+    const bytesPerPing = meanOf(this.#movedBytes.since(nowMs - WINDOW_MS))
+    const hasHeavyTraffic = bytesPerPing >= (HEAVY_BYTES_PER_SECOND * PING_EVERY_MS) / 1000
     const answersChecks = isVoter && leader !== undefined && leader !== this.#me
     this.#network.answerChecks(answersChecks)
     this.#own = {
@@ -140,8 +158,10 @@ export class Measurements {
       diskMs: meanOf(this.#logWrites.since(nowMs - WINDOW_MS)),
       answersChecks,
       hasYielded,
+      hasHeavyTraffic,
       links: watched.flatMap(to => {
         const { meter, port } = this.#peers.get(to) ?? {}
+        meter?.updateDistance(hasHeavyTraffic)
         const link = meter?.read(nowMs)
         return link === undefined ? [] : [{ to, ...link, isPortClosed: port?.isClosed === true }]
       }),

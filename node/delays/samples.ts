@@ -1,19 +1,19 @@
-/** Durations that were measured recently. Times are those of the monotonic clock. */
+/** Values that were measured recently. Times are those of the monotonic clock. */
 export class Samples {
   readonly #keptMs: number
-  readonly #samples: { readonly atMs: number; readonly ms: number }[] = []
+  readonly #samples: { readonly atMs: number; readonly value: number }[] = []
 
   constructor(keptMs: number) {
     this.#keptMs = keptMs
   }
 
-  add(ms: number, nowMs: number): void {
-    this.#samples.push({ atMs: nowMs, ms })
+  add(value: number, nowMs: number): void {
+    this.#samples.push({ atMs: nowMs, value })
     while (this.#samples[0]!.atMs < nowMs - this.#keptMs) this.#samples.shift()
   }
 
   since(fromMs: number): number[] {
-    return this.#samples.filter(({ atMs }) => atMs >= fromMs).map(({ ms }) => ms)
+    return this.#samples.filter(({ atMs }) => atMs >= fromMs).map(({ value }) => value)
   }
 }
 

@@ -32,7 +32,7 @@ const PAUSES_IN_WRITE = 4
 
 interface DelayWatchOptions {
   readonly me: PeerId
-  readonly peer: Pick<Peer, 'describe' | 'isQuorum'>
+  readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
   readonly network: DelayNetwork
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly timers: Timers
@@ -50,7 +50,7 @@ interface DelayWatchOptions {
 /** What one member knows about the delays in its ensemble. */
 export interface Delays {
   readonly reports: Reports
-  /** The estimated time of a write under each voter. It is infinite if it can't be estimated. */
+  /** The time of a write under each possible leader. It is infinite if it can't be estimated. */
   readonly writeMs: ReadonlyMap<PeerId, number>
   /** The problems that have lasted for a while. */
   readonly findings: readonly DelayFinding[]
@@ -202,7 +202,8 @@ export class DelayWatch {
 
   #estimate(reports: Reports, voters: readonly PeerId[]): ReadonlyMap<PeerId, number> {
     const { peer } = this.#options
-    return new Map(voters.map(id => [id, writeMsUnder(id, reports, has => peer.isQuorum(has))]))
+    const able = voters.filter(id => peer.mayLead(id))
+    return new Map(able.map(id => [id, writeMsUnder(id, reports, has => peer.isQuorum(has))]))
   }
 }
 

@@ -43,6 +43,7 @@ function leader(
     reconfigure: NOTHING,
     notify: NOTHING,
     answerChecks: NOTHING,
+    takeMovedBytes: () => 0,
     flush: (isUrgent: boolean) => left.push(isUrgent ? 'to members' : 'to members, soon'),
   }
   const membership = parseMembership('server.1=127.0.0.1:1:2:participant', true)

@@ -68,6 +68,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     tell: NOTHING,
     keepOpen: NOTHING,
     answerChecks: NOTHING,
+    takeMovedBytes: () => 0,
     flush: NOTHING,
     stop: mock.fn(),
   }

@@ -121,6 +121,10 @@ export class NetworkInputs implements NetworkEvents {
     this.#parts.input({ on: 'progress', link })
   }
 
+  onPartOfPacket(link: LinkId): void {
+    this.#parts.input({ on: 'progress', link })
+  }
+
   /**
    * Releases the current tree for an incoming one, because a member has memory for only one large
    * tree.

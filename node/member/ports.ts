@@ -23,6 +23,11 @@ export interface NetworkEvents {
   onSnapshot(link: LinkId, zxid: Zxid, database: Database): void
   /** Reports progress in a long transfer. `incoming` is the part of a snapshot that has arrived. */
   onProgress(link: LinkId, incoming?: Database): void
+  /**
+   * A part of a large packet has arrived. On a thin link such a packet takes seconds, and the pings
+   * wait behind it, so this counts as a sign of life.
+   */
+  onPartOfPacket(link: LinkId): void
   onLinkDown(link: LinkId, reason: string): void
 }
 

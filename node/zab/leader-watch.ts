@@ -103,7 +103,7 @@ export class LeaderWatch {
     this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
 
-  /** Called when a part of a snapshot has arrived, or the leader's machine has accepted a probe. */
+  /** Called when a part of a snapshot or packet arrives, or the leader's machine accepts a probe. */
   onReached(): void {
     this.#isLeaderStuck = false
     this.#hasHeard = true

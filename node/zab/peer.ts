@@ -163,6 +163,11 @@ export class Peer {
     )
   }
 
+  /** Whether the voter has a weight above 0, which a leader needs. */
+  mayLead(id: PeerId): boolean {
+    return this.#core.members.mayLead(id)
+  }
+
   /** Whether these voters are a quorum in every configuration that counts. */
   isQuorum(has: (id: PeerId) => boolean): boolean {
     return isQuorumOfAll(this.#core.members.rules, has)

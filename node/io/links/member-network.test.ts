@@ -68,6 +68,7 @@ async function start(
     onAccepted: NOTHING,
     onSnapshot: NOTHING,
     onProgress: NOTHING,
+    onPartOfPacket: NOTHING,
     onLinkDown: NOTHING,
   }
   t.after(() => network.stop())

@@ -78,6 +78,8 @@ class Events {
   onPackets = (_link: number, packets: readonly QuorumPacket[]): void => {
     for (const each of packets) this.zxids.push(each.zxid)
   }
+  parts = 0
+  onPartOfPacket = (): void => void this.parts++
   onLinkDown = (): void => void this.zxids.push(zxid(-1n))
 }
 
@@ -134,6 +136,28 @@ test('a leader whose server line changes accepts learners there, and keeps exist
   learner.reconfigure(leaderAt(before))
   learner.connect({ to: 1, attempt: 2000, port: 'quorum', isProof: false })
   await until('the leader has stopped', () => ofLearner.failed.includes(2000))
+  learner.closeAll()
+  leader.closeAll()
+})
+
+test('a large packet shows life before it is complete, and its bytes count as traffic', async () => {
+  const [port = 0] = await freePorts(1)
+  const [leader, ofLeader, learner, ofLearner] = pair(port)
+  leader.listen('quorum')
+  await reachLeader(learner, ofLearner)
+  await until('a link', () => ofLeader.accepted.length === 1)
+  for (const data of [null, new Uint8Array(CHUNK_BYTES)]) {
+    equal(ofLearner.parts, 0)
+    const before = ofLearner.zxids.length
+    const proposal = { type: PacketType.proposal, zxid: zxid(1n), data, authinfo: null }
+    leader.send(ofLeader.accepted[0]!, [proposal])
+    leader.flush(true)
+    await until('the packet', () => ofLearner.zxids.length > before)
+  }
+  notEqual(ofLearner.parts, 0)
+  for (const side of [leader, learner]) {
+    deepEqual([side.takeMovedBytes() > CHUNK_BYTES, side.takeMovedBytes()], [true, 0])
+  }
   learner.closeAll()
   leader.closeAll()
 })

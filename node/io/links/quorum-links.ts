@@ -55,6 +55,8 @@ class Link {
   packetsReceived = 0
   packetsSent = 0
   requests = 0
+  /** The bytes that `takeMovedBytes` has already returned. */
+  countedBytes = 0
   lastZxid: Zxid = NO_ZXID
 
   constructor(id: LinkId, socket: Socket, receiver: QuorumReceiver, output: QuorumOutput) {
@@ -149,8 +151,21 @@ export class QuorumLinks {
   answerChecks(isOn: boolean): void {
     if (isOn === (this.#checkedPorts !== undefined)) return
     this.#checkedPorts?.stopAccepting()
+    // The handshakes are completed, because archivers try every quorum port to find the leader, and
+    // would warn about a failed one.
     this.#checkedPorts = isOn ? this.#portsFor('quorum', socket => socket.destroy()) : undefined
     this.#follow()
+  }
+
+  takeMovedBytes(): number {
+    let bytes = 0
+    for (const link of this.#links.values()) {
+      const { bytesRead, bytesWritten, writableLength } = link.socket
+      const moved = bytesRead + bytesWritten - writableLength
+      bytes += moved - link.countedBytes
+      link.countedBytes = moved
+    }
+    return bytes
   }
 
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
@@ -297,16 +312,17 @@ export class QuorumLinks {
   }
 
   #makePorts(name: LinkPort): MovingPorts {
-    const receive = this.#options.security.receiver(socket => {
+    return this.#portsFor(name, socket => {
       // Any peer may connect here, so its packets are limited in size to keep it from filling the
       // memory.
       const link = this.#adopt(socket, undefined)
       this.#events?.onAccepted(link.id)
     })
-    return this.#portsFor(name, receive)
   }
 
-  #portsFor(name: LinkPort, receive: (socket: Socket) => void): MovingPorts {
+  /** `onReady` is called after the TLS and SASL handshakes, if the members use those. */
+  #portsFor(name: LinkPort, onReady: (socket: Socket) => void): MovingPorts {
+    const receive = this.#options.security.receiver(onReady)
     const open = (at: HostPort): Promise<Listening> => listenForLinks(at, receive)
     return new MovingPorts({ name, open, retryMs: BIND_RETRY_MS, log: this.#options.log })
   }
@@ -362,6 +378,7 @@ export class QuorumLinks {
         } else if (arrival.kind === 'progress') events.onProgress(link.id, arrival.incoming)
         else events.onSnapshot(link.id, arrival.zxid, arrival.database)
       }
+      if (link.receiver.isCollecting && link.packetsReceived > 0) events.onPartOfPacket(link.id)
     } catch (error) {
       if (!(error instanceof JuteError)) throw error
       this.#down(link, `unreadable: ${error.message}`)

@@ -173,6 +173,11 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#answersChecks = isOn && !this.#isApache
   }
 
+  /** Simulated links have no limit on their bandwidth, so no traffic fills a queue. */
+  takeMovedBytes(): number {
+    return 0
+  }
+
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
     const { addresses = [] } = memberOf(this.#membership, to) ?? {}
     dial(this.#dialer, {
@@ -347,6 +352,7 @@ export class SimulatedNetwork implements Network, Endpoint {
         packets.push(this.#isApache ? readByApache(next) : next)
       }
       if (packets.length > 0) this.#events?.onPackets(id, packets)
+      else this.#events?.onPartOfPacket(id)
     } else if ('begins' in message) {
       const database = this.#newDatabase()
       const parser = new TreeParser(databaseTarget(database))
