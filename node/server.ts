@@ -1,6 +1,6 @@
 /**
- * Builds a running member from ports and a configuration. The simulator builds the same member
- * from other ports.
+ * Builds a running member from a configuration and from `ServerPorts`, its interfaces to the disk,
+ * network, clock and so on. The simulator builds the same member with simulated implementations.
  */
 
 import type { Audit } from '../lib/base/audit.ts'
@@ -57,8 +57,8 @@ export interface ServerPorts {
   readonly clock: Clock
   readonly timers: Timers
   /**
-   * The event loop whose time the clients share. Without it, requests take no time, so none waits
-   * for its turn.
+   * The event loop, whose time is shared fairly between the clients. Without it, requests count as
+   * taking no time, so no request has to wait for its turn.
    */
   readonly loop?: EventLoop
   readonly random: Random
@@ -71,7 +71,10 @@ export interface ServerPorts {
   /** Creates the network between members. It is called only if an ensemble is configured. */
   readonly network: (quorum: QuorumConfig, memory: NetworkMemory) => Network
   readonly configFiles: ConfigFiles
-  /** Stores the other voters' tree limits. Without it, they are forgotten at a restart. */
+  /**
+   * Stores the other voters' memory limits for the tree. Without it, they are forgotten at a
+   * restart.
+   */
   readonly treeLimits?: TreeLimitStore
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
@@ -80,18 +83,21 @@ export interface ServerPorts {
   /** The Kerberos keys for clients, if the configuration names some. */
   readonly acceptor?: Acceptor | undefined
   /**
-   * Returns the oracle's current answer, and never rejects. It is called only if `oraclePath` is
-   * set.
+   * Returns the current answer of the quorum oracle, and never rejects. It is called only if
+   * `oraclePath` is set.
    */
   readonly askOracle: () => Promise<boolean>
-  /** Called once if the member can't continue. The callee must stop it and report why. */
+  /**
+   * Called once if the member can't continue. The callback must stop the member and report the
+   * error.
+   */
   readonly onFatal: (error: StorageError) => void
 }
 
 const POLL_MS = 1
 /**
- * How often a member checks the connections that it sheds. It is still serving, and each check
- * visits all of them.
+ * How often a member checks on the connections that it is shedding. This is longer than `POLL_MS`,
+ * because the member is still serving, and each check visits all those connections.
  */
 const SHED_POLL_MS = 10
 
@@ -110,7 +116,10 @@ export class Server {
   readonly #housekeeping: Housekeeping
   /** The present transaction log. A restore or a snapshot starts a new file. */
   #log: LogWriter | undefined = undefined
-  /** See `StandaloneDisk`. It is cleared after its only call. */
+  /**
+   * Called with the first transaction that a standalone server proposes (see `StandaloneDisk`). It
+   * is cleared after that call.
+   */
   #onFirst: StandaloneDisk['onFirst'] = undefined
   #lastLogged: StandaloneDisk['lastLogged'] = undefined
 
@@ -176,8 +185,9 @@ export class Server {
         ? undefined
         : this.#makeEnsemble(quorum, recovery, member)
     this.snapshots = this.#makeSnapshots(recovery, recovered)
-    // The functions made here live as long as the member, and with them every variable that one of
-    // them uses: the database must not be one, because another may replace it.
+    // The closures that this constructor creates live as long as the member, and keep alive every
+    // variable that any of them uses. None of them may refer to the loaded database, or its memory
+    // couldn't be freed when another database replaces it.
     const proposals = this.ensemble ?? this.#standalone(recovered.database.lastZxid)
     this.pipeline = this.#makePipeline(recovered.database, proposals)
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
@@ -249,7 +259,10 @@ export class Server {
     return connection
   }
 
-  /** Whether a client may start a TLS handshake. That is expensive, so limits are checked first. */
+  /**
+   * Whether a client may start a TLS handshake. A handshake is expensive, so the connection limits
+   * are checked before it.
+   */
   beginHandshake(listener: Listener, address: string): boolean {
     const { limits, metrics } = this.pipeline
     if (limits.connections.isBusyShakingHands) {
@@ -283,8 +296,8 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // Don't wait if this member blocks writes, because its hand-over is stuck or the others have
-      // just elected it.
+      // Don't wait for open requests if this member is blocking writes. That happens when its
+      // hand-over is stuck, or when the others have just elected it.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
@@ -304,7 +317,10 @@ export class Server {
     return shedding.closedCount
   }
 
-  /** See `restore`. Rejects if the ensemble does not agree. */
+  /**
+   * Replaces the database with the snapshot in `body` (see `restore`). Rejects if the ensemble does
+   * not agree.
+   */
   async #restore(body: AsyncIterable<Uint8Array>): Promise<Zxid> {
     const { pipeline, snapshots, ensemble } = this
     const { clock, compression, log, timers } = this.#ports
@@ -423,7 +439,8 @@ export class Server {
       mayHandOver: quorum.leader.autoHandOver,
       moveClients: percentage => {
         const { moveClientsWhenSlow: moved } = quorum
-        // On a slow member, a busy client always has a request pending.
+        // Close busy connections too, because on a slow member, a busy client always has a request
+        // pending.
         const request = { percentage, exemptsOwners: moved !== 'all', closesBusy: true }
         if (moved !== 'none') void this.#shed(request)
       },
@@ -448,8 +465,8 @@ export class Server {
         // untouched.
         this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())
-        // Check at once, because an administrator who chose the wrong history will look for the
-        // folder immediately.
+        // Look for set-aside data at once, because an administrator who chose the wrong history
+        // will need that folder immediately.
         void this.#housekeeping.setAside.check()
       },
       onLooking: () => this.#roleTasks.end(),
@@ -503,7 +520,7 @@ export class Server {
         this.ensemble?.delayWatch.measurements.onLogWritten(durationMs)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
         this.pipeline.stats.fsyncThresholdExceedCount++
-        // The process may have been paused, and then the disk is not to blame.
+        // Don't blame the disk for a write that was slow because the whole process was paused.
         if (durationMs <= (this.ensemble?.delayWatch.excusedWriteMs ?? 0)) return
         log.warn('slow write of the transaction log', { durationMs: Math.round(durationMs) })
       },
@@ -518,8 +535,9 @@ export class Server {
   }
 
   /**
-   * Tries to free disk space. If no other member can serve, this one continues for as long as it
-   * can.
+   * Handles a full disk, and resolves to whether the write should be tried again. If there is no
+   * other voter, this member deletes its ballast file, so that it can serve for as long as
+   * possible.
    */
   async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this
@@ -540,8 +558,8 @@ export class Server {
   }
 
   /**
-   * Polls until a condition holds, each time after the pending socket events. Use it only for rare,
-   * short waits.
+   * Polls until `isDone` returns true. Pending socket events are handled before each check. Use it
+   * only for rare, short waits.
    */
   async #until(isDone: () => boolean, pollMs: number = POLL_MS): Promise<void> {
     const { timers } = this.#ports

@@ -2,8 +2,8 @@ import { highWord, lowWord } from '../../lib/wire/ids.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 
 /**
- * The length of one piece of output. It keeps the pieces few, and each still takes far less than a
- * millisecond.
+ * The length of one piece of a long answer. It is large enough to keep the number of pieces low,
+ * and small enough that building one takes far less than a millisecond.
  */
 export const PIECE_LENGTH = 4096
 /** An upper bound for the length of a line about a connection. */
@@ -11,8 +11,9 @@ const LINE_MAX_BYTES = 1024
 const DIGITS = '0123456789abcdef'
 
 /**
- * Builds short lines of ASCII from many small parts. With strings, each number and each part would
- * be an object, and a line about a connection would take several times as long.
+ * Builds short lines of ASCII from many small parts. It writes into a byte buffer, because with
+ * strings each number and each part would be an object, and a line about a connection would take
+ * several times as long.
  */
 export class AsciiLines {
   readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)

@@ -1,4 +1,7 @@
-/** AdminServer commands that say why requests are slow or sessions expire. Apache has neither. */
+/**
+ * AdminServer commands that say why requests are slow or sessions expire. Apache doesn't have these
+ * commands.
+ */
 import { hex } from '../../lib/wire/ids.ts'
 import { type DelayFinding, findingText } from '../../lib/wire/slow-members.ts'
 import { type Command, command } from './command.ts'

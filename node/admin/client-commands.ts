@@ -60,7 +60,10 @@ function expiryTimes(view: AdminView): JsonValue {
   )
 }
 
-/** The connections of both ports; `isBrief` leaves out the fields of the session. */
+/**
+ * Lists the connections of the plain and the secure client port. `isBrief` leaves out the fields of
+ * each connection's session.
+ */
 export function connectionLists(view: AdminView, isBrief: boolean): JsonObject {
   const list = (isSecure: boolean): JsonValue =>
     mapped(view.connections(isSecure), connection => connectionFields(connection, isBrief))

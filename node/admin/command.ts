@@ -1,4 +1,7 @@
-/** The type of an AdminServer command; the tables are in the files of their topics. */
+/**
+ * The type of an AdminServer command. The commands themselves are in the `*-commands.ts` files,
+ * grouped by topic.
+ */
 
 import type { JsonEntries, JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
@@ -17,8 +20,9 @@ export interface Command {
    */
   readonly isChange?: boolean
   /**
-   * Runs the command, and returns the entries that precede `command` and `error`. An entry named
-   * `error` replaces the default one.
+   * Runs the command, and returns the fields of its answer. The fields `command` and `error` are
+   * appended to them. If the result has its own `error` field, that is used instead of the default
+   * one.
    */
   readonly run: (view: AdminView, query: Query) => JsonObject | JsonEntries
 }

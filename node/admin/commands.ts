@@ -12,7 +12,10 @@ import { SERVER_COMMANDS } from './server-commands.ts'
 import { SHED } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
-/** The commands that have bodies, credentials and rate limits. The HTTP layer runs them itself. */
+/**
+ * The commands that need a request or response body, credentials and rate limits. The HTTP layer
+ * runs them itself.
+ */
 export const SNAPSHOT_COMMANDS: ReadonlyMap<string, 'snapshot' | 'restore'> = new Map([
   ['snapshot', 'snapshot'],
   ['snap', 'snapshot'],
@@ -54,7 +57,8 @@ export function findCommand(name: string): Command | undefined {
 export function runCommand(name: string, view: AdminView, query: Query): Pieces {
   const found = findCommand(name)
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
-  // As in Apache, the answer has the primary name only if the command has run.
+  // As in Apache, the answer repeats the requested name or alias, unless the command has run. Then
+  // it has the primary name.
   if (found.needsServer && !view.isServing()) return commandAnswer(name, [], NOT_SERVING)
   const fields = found.run(view, query)
   const entries = fields instanceof JsonEntries ? fields.entries : Object.entries(fields)

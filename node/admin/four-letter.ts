@@ -19,7 +19,10 @@ import type { AdminView, ConnectionView, ExpiryBucket, Groups, HostAndPort } fro
 interface Word {
   /** The answer while the member doesn't serve, or undefined to give the normal answer. */
   readonly whenNotServing: string | undefined
-  /** Returns the answer. It comes in pieces if its length depends on the clients. */
+  /**
+   * Returns the answer. An answer whose length depends on the number of clients, sessions or
+   * watches is returned in pieces.
+   */
   readonly answer: (view: AdminView, argument: bigint) => string | Pieces
   /** True if a number follows the word. */
   readonly hasArgument?: boolean
@@ -81,8 +84,9 @@ export function parseWhitelist(
 }
 
 /**
- * The answer to a known word; the caller sends it as UTF-8 and closes the connection. It never
- * waits for a quorum. `argument` is the mask of `stmk`, undefined until it has arrived.
+ * Returns the answer to a known word. The caller sends it as UTF-8 and closes the connection. It
+ * never waits for a quorum. `argument` is the trace mask that follows `stmk`, or undefined if the
+ * mask hasn't arrived yet.
  */
 export function handleFourLetterWord(
   word: string,
@@ -306,8 +310,8 @@ interface ExpirySet {
 }
 
 /**
- * Lists the connections by their expiry time. Dates show only whole seconds, so the connections of
- * one second form a set.
+ * Lists the connections by their expiry time. The printed dates show only whole seconds, so all
+ * connections that expire in the same second form one set.
  */
 function* expiryText(view: AdminView): Pieces {
   const sets = new Map<number, ExpirySet>()

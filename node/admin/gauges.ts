@@ -4,8 +4,8 @@ import type { Metrics } from '../../lib/base/metrics.ts'
 import type { AdminView, LeaderView } from './view.ts'
 
 /**
- * Connects every gauge to its reader. Gauges of one role are undefined in the others. Before the
- * member serves, only the gauges of the process have values.
+ * Connects every gauge to its reader. A gauge that belongs to one role, such as the leader, has no
+ * value in the other roles. Before the member serves, only the gauges of the process have values.
  */
 export function connectGauges(metrics: Metrics, view: AdminView): void {
   connectServerGauges(metrics, view)
@@ -68,8 +68,8 @@ function connectQuorumGauges(metrics: Metrics, view: AdminView): void {
 }
 
 /**
- * `srst` and `stat_reset`. With Prometheus only the server's own statistics are reset, not the
- * metrics.
+ * Implements the commands `srst` and `stat_reset`. With the Prometheus provider, only the server's
+ * own statistics are reset, not the metrics.
  */
 export function resetServerStats(view: AdminView): void {
   view.stats.reset()

@@ -1,6 +1,6 @@
-/** How many wrong passwords an address may try at once. */
+/** How many wrong passwords an address may try without a pause. */
 const GUESSES_AT_ONCE = 10
-/** The pause that is required before each further guess. */
+/** The pause that is required before each guess after the first `GUESSES_AT_ONCE`. */
 const GUESS_INTERVAL_MS = 1000
 /**
  * The most addresses that are tracked. Beyond that, the one that has been quiet the longest is
@@ -9,7 +9,7 @@ const GUESS_INTERVAL_MS = 1000
 const ADDRESSES_MAX = 10_000
 
 interface Guesses {
-  /** When all wrong passwords of this address are forgotten. */
+  /** The time at which the wrong passwords of this address no longer count against it. */
   readonly forgottenAtMs: number
   readonly last: string
 }
@@ -29,7 +29,10 @@ export class GuessLimiter {
     return last === password ? 0 : Math.max(0, waitMs)
   }
 
-  /** Records a wrong password. Returns false if the address has tried it before. */
+  /**
+   * Records a wrong password. Returns false if it is the same password that this address tried
+   * last.
+   */
   wasWrong(address: string, password: string, nowMs: number): boolean {
     const network = networkOf(address)
     const { forgottenAtMs = nowMs, last } = this.#byAddress.get(network) ?? {}
@@ -48,8 +51,8 @@ export class GuessLimiter {
 }
 
 /**
- * Returns the /64 network of an IPv6 address, because one customer of a provider controls all of
- * it. `address` must be written without `::`.
+ * Returns the /64 network of an IPv6 address, because a single internet customer usually controls
+ * all addresses in such a network. `address` must be written without `::`.
  */
 function networkOf(address: string): string {
   return address.split(':').slice(0, 4).join(':')

@@ -6,8 +6,9 @@ import { NOT_LEADING } from './own-commands.ts'
 type Leadership = Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
 
 /**
- * The voters that are synchronised with this leader, except those that only observe its epoch.
- * Without such a voter an election would choose this member again.
+ * Returns the voters that could take over from this leader. They are synchronised with it, and
+ * haven't joined this epoch as observers. Without such a voter, an election would choose this
+ * member again.
  */
 export function successorsOf({ learners, committedConfig }: Leadership): readonly PeerId[] {
   const voters = new Set(votersOf(committedConfig).map(({ id }) => id))

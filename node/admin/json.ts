@@ -3,7 +3,10 @@
 import { javaDouble } from '../../lib/base/java-format.ts'
 import type { Pieces } from '../../lib/base/slices.ts'
 
-/** A number that is a double in Java: printed with a decimal point, and NaN as text. */
+/**
+ * A number that is a double in Java. It is printed with a decimal point, and NaN is printed as a
+ * string.
+ */
 export class JsonDouble {
   readonly value: number
 
@@ -36,9 +39,9 @@ type JsonLeaf = string | number | bigint | boolean | null | JsonDouble
 export type JsonObject = { readonly [key: string]: JsonValue }
 
 /**
- * Prints two spaces per level, `"key" : value`, and arrays on one line with blanks inside the
- * brackets. There is no line break after the last brace. The text comes in pieces, so that the
- * member can do other work during long answers.
+ * Prints JSON with Apache's layout: two spaces per level, `"key" : value`, and arrays on one line
+ * with spaces inside the brackets. There is no line break after the last brace. The text comes in
+ * pieces, so that the member can do other work during long answers.
  */
 export function* printJson(value: JsonValue, indent: string = ''): Pieces {
   if (isLeaf(value)) yield printLeaf(value)

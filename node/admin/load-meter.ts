@@ -1,4 +1,7 @@
-/** Measures how busy a member is, and with what. The operator scales observers by these figures. */
+/**
+ * Measures how busy a member is, and how much of its load comes from reads, writes and single
+ * clients. The operator scales observers by these figures.
+ */
 import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
 import type { Connection } from '../pipeline/connection.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -13,22 +16,23 @@ export interface CpuTimes {
   readonly processMs: number
   /** CPU time of the one thread that serves requests. */
   readonly threadMs: number
-  /** How long that thread was ready to run, but had to wait for a core. */
+  /** How long the thread that serves requests was ready to run, but had to wait for a core. */
   readonly threadWaitMs: number
   /** Infinite if the process has no CPU limit. */
   readonly limitCores: number
 }
 
 /**
- * Timing each request would slow it down, so the CPU time of writes is estimated from their number.
- * The upper bound keeps a few writes from being blamed for the cost of very large reads.
+ * Timing each request would slow it down, so the CPU time of writes is estimated from their number:
+ * a write counts as this many reads. `WRITE_CPU_MAX_MS` limits the estimate, so that a few writes
+ * aren't blamed for the cost of very large reads.
  */
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
 /**
- * How many samples the peak of CPU pressure covers. It explains high latency percentiles, so it is
- * remembered for longer than they are.
+ * The number of samples over which the peak of CPU pressure is taken. CPU pressure can explain high
+ * latency percentiles, so the peak covers a longer period than the percentiles do.
  */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 
@@ -82,7 +86,7 @@ export class LoadMeter {
     let [most, ofOwners, total] = [0, 0, 0]
     for (const connection of this.#pipeline.connections) {
       const { received } = connection.stats
-      // `crst` resets the counter.
+      // The difference can be negative, because the command `crst` resets the counter.
       const requests = Math.max(0, received - (this.#requestsBefore.get(connection) ?? 0))
       this.#requestsBefore.set(connection, received)
       most = Math.max(most, requests)
@@ -103,7 +107,7 @@ function figuresBetween(
   const grown = (key: Exclude<keyof Sample, 'zxid'>): number => Math.max(0, last[key] - first[key])
   const [elapsedMs, cpuMs, reads] = [grown('atMs'), grown('processMs'), grown('reads')]
   // Leave out the time spent waiting for a core. On a crowded machine, a thread can be saturated
-  // while it gets only a fraction of one.
+  // although it gets only a fraction of a core.
   const ofThread = grown('threadMs') / Math.max(1, elapsedMs - grown('threadWaitMs'))
   const utilization = Math.min(1, Math.max(ofThread, cpuMs / elapsedMs / last.limitCores))
   const isSameEpoch = epochOf(first.zxid) === epochOf(last.zxid)

@@ -159,8 +159,8 @@ export class MemberView implements AdminView {
   ruokFailure(): string | undefined {
     if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
     const kind = this.#ensemble?.describe().question?.kind
-    // Fail only for these two kinds. The other situations can resolve themselves when another pod
-    // restarts, which a failed probe would prevent.
+    // Fail only for these two kinds. The other kinds can resolve themselves when another pod
+    // restarts, and a failing probe would prevent that restart.
     if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
     return `This member waits for a decision (${kind}): see its log, or zk recover\n`
   }
@@ -308,7 +308,8 @@ export class MemberView implements AdminView {
       const { listener, stats, session } = connection
       if (isSecure !== undefined && listener.secure !== isSecure) continue
       const silenceMs = session?.timeoutMs ?? this.#config.client.sessionlessTimeoutMs
-      // Spreading them into the view would take longer than all the rest.
+      // Destructure the latencies, because a spread (`...`) would take longer than building the
+      // rest of the object.
       const { lastLatencyMs, minLatencyMs, maxLatencyMs, averageLatencyMs } = stats.latencies()
       yield {
         remote: connection.remote,

@@ -18,7 +18,7 @@ import { JsonDouble, type JsonValue } from './json.ts'
 import { readMntrGauges } from './own-metrics.ts'
 import type { AdminView, PrometheusSample } from './view.ts'
 
-/** `isDouble`: whether Java would print the value with a point. */
+/** One value of a metric. `isDouble` says whether Java would print it with a decimal point. */
 interface Sample {
   readonly key: string
   readonly value: number | bigint
@@ -121,7 +121,10 @@ export function escapeLabel(value: string): string {
   return value.replace(/\\/g, '\\\\').replace(/"/g, '\\"').replace(/\n/g, '\\n')
 }
 
-/** The state lines that come before the metrics: `version`, `server_state`, and the quorum's. */
+/**
+ * Returns the entries that precede the metrics: `version`, `server_state`, and the member's state
+ * in the ensemble.
+ */
 function stateEntries(view: AdminView): readonly (readonly [string, string | number])[] {
   const entries: (readonly [string, string | number])[] = [
     ['version', view.version],
@@ -136,7 +139,10 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
   return entries
 }
 
-/** All samples of the configured provider: keys without `zk_`, labels without a trailing comma. */
+/**
+ * Yields all samples of the configured metrics provider. The keys have no `zk_` prefix, and their
+ * labels have no trailing comma.
+ */
 function* providerSamples(view: AdminView): Generator<Sample> {
   const { prometheus } = view
   if (prometheus === undefined) {

@@ -13,7 +13,7 @@ interface Outcome {
   readonly error: string | null
 }
 
-/** The answer to `hand_over` from a member that is not the leader, and can't handle the request. */
+/** The error with which a member that is not the leader answers `hand_over`. */
 export const NOT_LEADING = 'this member does not lead'
 
 const DONE: Outcome = { status: 200, error: null }
@@ -29,8 +29,8 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
 
 /**
  * Implements `recover`, which declares this member's data to be the right history. With
- * `?voters=1,2`, all other members become observers. With `?token=`, the command works only while
- * `disks` shows that token.
+ * `?voters=1,2`, all other members become observers. With `?token=`, the command runs only if the
+ * command `disks` would still show the same token, which means that the state hasn't changed.
  */
 async function recover(view: AdminView, query: Query): Promise<Outcome> {
   const text = query.get('voters')

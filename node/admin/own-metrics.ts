@@ -5,8 +5,9 @@
 import type { AdminView } from './view.ts'
 
 /**
- * Our gauges in a Prometheus scrape, for alerts and the Grafana dashboard. Values are doubles, so
- * after a recovery a zxid is rounded by 16 or more.
+ * Our gauges in a Prometheus scrape, for alerts and the Grafana dashboard. Prometheus values are
+ * doubles, so the large zxids after a recovery from a lost quorum are rounded to a multiple of 16
+ * or more.
  */
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'The zxid of the last applied transaction, as epoch * 2^32 + counter.',
@@ -124,7 +125,10 @@ export function readDelayGauges(view: AdminView): readonly DelaySample[] {
   ]
 }
 
-/** Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds `zk_`. */
+/**
+ * Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds the prefix
+ * `zk_` to each key.
+ */
 export const MNTR_GAUGES = {
   memory_limit_bytes: 'The memory that the member may use in total.',
   memory_used_bytes: 'The memory that the znodes and their ACLs use.',

@@ -93,8 +93,8 @@ const PENDING_DECISION =
   'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
 
 /**
- * The fields that describe problems. Apache has none of them, and they appear whether or not the
- * member serves.
+ * Returns the fields of `zabstate` that describe problems. Apache doesn't have these fields. They
+ * are included whether or not the member serves clients.
  */
 function problemFields(view: AdminView): ProblemFields {
   const { setAside, problem } = view.disk()
@@ -145,7 +145,10 @@ function disks(view: AdminView): DisksFields {
   }
 }
 
-/** A token for the state of the disks that an administrator is shown (`stateToken`). */
+/**
+ * Returns a token for the current state of the disks, with which `recover` can detect that it has
+ * changed since an administrator saw it (`stateToken`).
+ */
 export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
 }
@@ -169,7 +172,7 @@ function zabState(view: AdminView): ZabStateFields {
     zab_epoch: epochOf(zxid),
     zab_counter: counterOf(zxid),
     zabstate: quorum.phase,
-    // Apache has no hand-overs.
+    // Apache doesn't have this field, because its leaders can't hand over.
     ...(quorum.isAppointed ? { appointed: true } : {}),
   }
 }

@@ -13,7 +13,10 @@ export class IntervalLimiter {
     this.#intervalMs = intervalMs
   }
 
-  /** Whether this use is allowed; an allowed one starts the interval. `nowMs` is monotonic. */
+  /**
+   * Returns whether a use is allowed now. If it is, a new interval starts. `nowMs` is a monotonic
+   * time.
+   */
   tryUse(nowMs: number): boolean {
     if (nowMs < this.#nextAtMs) return false
     this.#nextAtMs = nowMs + this.#intervalMs

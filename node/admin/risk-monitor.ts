@@ -35,8 +35,8 @@ export class RiskMonitor {
     if (volume === undefined) return
     const { intervalMs, retainCount } = config.storage.purge
     const usedBytes = volume.sizeBytes - volume.freeBytes
-    // With purging, snapshots and logs only accumulate at first. In the long run, disk use grows
-    // with the tree.
+    // If autopurge is on, snapshots and logs accumulate only until the first ones are purged. So
+    // estimate the long-term disk use from the size of the tree, not from the current files.
     const retainedBytes =
       intervalMs > 0 ? usedBytes - this.#fileBytes() + retainCount * treeBytes : usedBytes
     this.#disk.add(nowMs, retainedBytes)

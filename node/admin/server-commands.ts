@@ -37,8 +37,8 @@ export const SERVER_COMMANDS: readonly Command[] = [
     const sizes = view.directorySizes()
     return { datadir_size: sizes.dataDirBytes, logdir_size: sizes.logDirBytes }
   }),
-  // Apache has no such command. It is answered without a quorum, because a full disk may be the
-  // reason.
+  // Apache has no `disk` command. This command also works without a quorum, because a full disk may
+  // be the reason why there is none.
   command('disk', [], diskFields, false),
   command('environment', ['env', 'envi'], view => Object.fromEntries(view.environment()), false),
   command('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
@@ -135,7 +135,7 @@ function statsObject(view: AdminView): JsonObject {
     num_alive_client_connections: view.connectionCounts().alive,
     uptime: view.uptimeMs(),
     auth_failed_count: stats.authFailedCount,
-    // Jackson splits the name MTLSRemote like this.
+    // Apache's JSON library, Jackson, derives this odd key from the Java name MTLSRemote.
     non_mtlsremote_conn_count: stats.nonMtlsRemoteConnectionCount,
     non_mtlslocal_conn_count: stats.nonMtlsLocalConnectionCount,
   }

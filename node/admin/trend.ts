@@ -43,8 +43,9 @@ export class Trend {
 }
 
 /**
- * Splits the samples into thirds, compares their minimums, and takes the smaller of the two
- * increases. So neither a figure that rises and falls nor a single jump counts as growth.
+ * Computes the steady growth of the samples. It splits them into thirds, and takes the minimum of
+ * each third. The result is the smaller of the two increases between those minimums. So neither a
+ * figure that rises and falls nor a single jump counts as growth.
  */
 function growthOf(samples: readonly Sample[]): Growth {
   const count = Math.floor(samples.length / 3)

@@ -63,7 +63,10 @@ export interface AdminView {
   connections(isSecure?: boolean): Iterable<ConnectionView>
   connectionCounts(): ConnectionCounts
   resetConnectionStats(): void
-  /** The clients and paths with the most load. Each call keeps the member counting for a while. */
+  /**
+   * The clients and paths with the most load. The member counts load only for a while after each
+   * call.
+   */
   top(): MemberTop
   outlook(): RiskView
   load(): LoadView
@@ -80,8 +83,8 @@ export interface AdminView {
   /** The newest snapshot taken or loaded; undefined before the first. */
   lastSnapshot(): SnapshotView | undefined
   /**
-   * The TLS certificate that it presents to other members, or by default the one that expires
-   * first. Undefined if it has none.
+   * The TLS certificate that this member presents to other members, with `'members'`. Without an
+   * argument, it is the member's certificate that expires first. Undefined if it has none.
    */
   readonly certificate: (use?: 'members') => CertificateView | undefined
   /** The keys of `envi`, in Apache's order. */
@@ -95,15 +98,21 @@ export interface AdminView {
   /** The state of the ensemble, or undefined on a standalone server. */
   quorum(): QuorumView | undefined
   resetObserverConnectionStats(): void
-  /** What the members have measured. Undefined on a standalone server. */
+  /**
+   * The delays that the members have measured for their CPUs, disks and links. Undefined on a
+   * standalone server.
+   */
   delays(): Delays | undefined
   /** The sessions that this member has expired, newest first. */
   expiries(): readonly Expiry[]
-  /** Begins to hand over the leadership. Returns why that is not possible, or null. */
+  /**
+   * Begins to hand over the leadership. Returns null on success, or the reason why a hand-over is
+   * not possible.
+   */
   handOver(to: PeerId | undefined): string | null
   /**
-   * The report of this member's disk, followed by those that it has received. Empty on a standalone
-   * server.
+   * The report about this member's disk, followed by the reports that it has received from other
+   * members. Empty on a standalone server.
    */
   disks(): Disks
   /** Makes this member's data the chosen history (`AdminOperations.recover`). */
@@ -113,7 +122,7 @@ export interface AdminView {
    * is still running.
    */
   readonly shedConnections: (request: ShedRequest) => Promise<number | undefined>
-  /** Fails the readiness probe for this time, so that load balancers send no new clients. */
+  /** Makes the readiness probe fail for `forMs`, so that load balancers send no new clients. */
   withdraw(forMs: number): void
   isWithdrawn(): boolean
   /** Changes the log level immediately. The change lasts until the member restarts. */
@@ -159,9 +168,11 @@ export interface LoadView {
   readonly busiestClientShare: number
   /** Connections whose sessions own ephemeral znodes now. */
   readonly ephemeralOwners: number
-  /** The share of the requests that came from such connections. */
+  /** The share of the requests that came from connections whose sessions own ephemeral znodes. */
   readonly ownerShare: number
-  /** The recent peak of the share of time in which the main thread ran or waited for a core. */
+  /**
+   * The highest recent share of time in which the main thread was running or waiting for a core.
+   */
   readonly cpuPressure: number
 }
 
@@ -189,7 +200,10 @@ interface SessionCount {
 export interface CertificateView {
   readonly fromMs: number
   readonly untilMs: number
-  /** SHA-256 of the certificate, and then of each CA that is trusted on the same port. */
+  /**
+   * The SHA-256 fingerprint of the certificate, followed by those of the CAs that are trusted on
+   * the same port.
+   */
   readonly fingerprints?: readonly string[]
 }
 
@@ -206,8 +220,8 @@ export interface TreeCounts {
 }
 
 /**
- * Quota limits and usage by the first component of the path, as the gauge sets of the same names
- * report them.
+ * Quota limits and usage, keyed by the first component of the path, as in the
+ * `quota_*_per_namespace` metrics.
  */
 export interface QuotaCounts {
   readonly countLimit: ReadonlyMap<string, number | bigint>
@@ -286,7 +300,7 @@ export interface ConnectionView {
   readonly secure: boolean
   /**
    * Imitates Java's selection key: 1 while the connection is readable, plus 4 while replies wait
-   * for the socket. It is 0 for the connection that asks.
+   * for the socket. It is 0 for the connection that sent the four-letter word.
    */
   readonly interestOps: number
   readonly outstandingRequests: number
@@ -313,7 +327,7 @@ export interface ConnectionView {
 }
 
 export interface ConnectionCounts {
-  /** The number of open sockets, including the one that asks. */
+  /** The number of open client connections, including one that is sending a four-letter word. */
   readonly alive: number
   /** The probability that the connection throttle drops a new connection, from 0 to 1. */
   readonly dropProbability: number
@@ -346,7 +360,10 @@ export interface DiskView {
 export interface MemoryView {
   /** The total memory that the member may use. */
   readonly limitBytes: number
-  /** The memory that the tree needs. From `treeMaxBytes` on, writes that add data are refused. */
+  /**
+   * The memory that the tree needs. Once it reaches `treeMaxBytes`, writes that add data are
+   * refused.
+   */
   readonly treeBytes: number
   readonly treeMaxBytes: number
   readonly watchesBytes: number
@@ -395,7 +412,10 @@ export interface QuorumView {
   readonly isObserverByConfiguration: boolean
   /** All `server.N=`, group, weight and `version=` lines, joined by newlines. */
   readonly membership: string
-  /** Version of the newest configuration seen; above the committed one during a reconfiguration. */
+  /**
+   * The version of the newest configuration that this member has seen. During a reconfiguration, it
+   * is higher than the committed version.
+   */
   readonly lastSeenVersion: bigint
   readonly members: readonly MemberView[]
   /** Undefined while no leader is known. */
@@ -409,20 +429,22 @@ export interface QuorumView {
   readonly observerMasterId: PeerId | undefined
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly refusal: string | undefined
-  /** True if `zk recover` would end the wait. */
+  /** True if the member is waiting for an administrator, and `zk recover` would end that wait. */
   readonly awaitsDecision: boolean
   /**
-   * Set if this member and a second ensemble both serve. The text tells the administrator what to
-   * do.
+   * Set if this member is serving clients and has detected a second ensemble that does so too
+   * (split brain). The text tells the administrator what to do.
    */
   readonly split: string | undefined
   /** True if `zk recover` has chosen this member, and it is waiting for a quorum. */
   readonly isChosen: boolean
-  /** Why this member would refuse a recovery with any voters. */
+  /** Why this member would refuse `zk recover`, whichever voters the administrator chooses. */
   readonly recoveryRefusal: string | undefined
   /** Undefined unless this member is the leader. */
   readonly leader: LeaderView | undefined
-  /** Non-voting learners that are attached here; undefined if this member accepts none. */
+  /**
+   * The observers that are connected to this member, or undefined if it doesn't accept observers.
+   */
   readonly observers: readonly ObserverLink[] | undefined
 }
 

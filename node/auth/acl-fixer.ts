@@ -4,7 +4,7 @@ import type { Schemes } from './schemes.ts'
 
 type Fixed = ReturnType<typeof fixUpAcl>
 
-/** A longer list isn't remembered, because its objects would stay in memory. */
+/** The longest ACL that is cached. A longer one would keep too many objects in memory. */
 const REMEMBERED_MAX_ENTRIES = 64
 
 interface Remembered {

@@ -5,7 +5,10 @@ import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import type { Schemes } from './schemes.ts'
 
-/** A list up to this length is searched at every check. */
+/**
+ * An ACL with up to this many entries is searched at every check. For a longer one, the result is
+ * cached (`LongAcls`).
+ */
 const LONG_ACL = 20
 
 /**
@@ -40,13 +43,16 @@ function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]):
 
 /** The result for an ACL that no znode may have. The client gets error -114. */
 export const INVALID_ACL = 'invalid ACL'
-/** The result for an ACL with a null on which Apache would throw. The client gets error -5. */
+/**
+ * The result for an ACL that contains a null at which Apache would throw an exception. The client
+ * gets error -5.
+ */
 export const UNREADABLE_ACL = 'unreadable ACL'
 
 /**
  * Returns the ACL to store for a create or setACL. Duplicates are dropped, and `auth` entries are
- * replaced by the connection's own ids. The result is limited to `maxBytes`, because a larger one
- * could fill the memory and make a transaction that learners cannot read.
+ * replaced by the connection's own ids. The result is limited to `maxBytes`, because a larger ACL
+ * could fill the memory, and its transaction could be too large for learners to read.
  */
 export function fixUpAcl(
   schemes: Schemes,

@@ -1,5 +1,6 @@
 /**
- * Reads values in DER, the encoding of certificates. Malformed bytes are read as having no parts.
+ * Reads values in DER, the encoding of certificates. Malformed input doesn't throw. It is read as a
+ * value without parts.
  */
 
 /** The type of a value and the position of its content. */
@@ -36,7 +37,8 @@ export function printOid(bytes: Uint8Array): string {
     number = 0
   }
   const [first = 0, ...rest] = numbers
-  // The first number combines two: 40 times the first, which is at most 2, plus the second.
+  // The first encoded number holds the first two components of the OID, as 40 * first + second. The
+  // first component is at most 2.
   const top = Math.min(2, Math.floor(first / 40))
   return [top, first - top * 40, ...rest].join('.')
 }

@@ -26,8 +26,8 @@ const STRINGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c
 export function subjectOf(certificate: Uint8Array): string {
   const [signed] = parts(certificate, derAt(certificate, 0))
   const fields = parts(certificate, signed!)
-  // Old certificates have no version; serial number, algorithm, issuer and validity are always
-  // there.
+  // The subject follows the serial number, algorithm, issuer and validity. Those are preceded by a
+  // version, except in old certificates.
   const subject = fields[fields[0]!.tag === CONTEXT_0 ? 5 : 4]!
   return parts(certificate, subject)
     .reverse()
@@ -58,7 +58,10 @@ function escape(text: string): string {
     .replace(/^[ \r]+|[ \r]+$/g, blanks => blanks.replace(/./gs, '\\$&'))
 }
 
-/** Names that Java accepts before the `=`, in upper or lower case; it accepts numbers as well. */
+/**
+ * The attribute names that Java accepts before the `=`, in upper or lower case. It also accepts
+ * numeric OIDs.
+ */
 const TYPES: string = [
   'CN|C|L|S|ST|O|OU|T|IP|STREET|DC|DNQ|DNQUALIFIER|UID|SURNAME|GIVENNAME|INITIALS',
   'GENERATION|EMAIL|EMAILADDRESS|SERIALNUMBER',

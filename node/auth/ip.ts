@@ -11,7 +11,10 @@ export function parseAddress(text: string): Uint8Array | undefined {
 const DOT = 0x2e
 const ZERO = 0x30
 
-/** Reads digit by digit, because an ACL may have tens of thousands of addresses. */
+/**
+ * Parses an IPv4 address. It reads digit by digit for speed, because an ACL may have tens of
+ * thousands of addresses.
+ */
 function parseIpv4(text: string): Uint8Array | undefined {
   const bytes = new Uint8Array(4)
   let part = 0
@@ -81,7 +84,9 @@ export function parseNetwork(text: string): Network | undefined {
   return { address, bits: Number(bitsText) }
 }
 
-/** Whether an address lies in a network; the two families never match each other. */
+/**
+ * Whether an address is in a network. An IPv4 address never matches an IPv6 network, or vice versa.
+ */
 export function isInNetwork(address: string, network: string): boolean {
   const parsed = parseNetwork(network)
   const bytes = parseAddress(address)

@@ -2,17 +2,17 @@ import type { Acl, Id } from '../../lib/wire/records/data.ts'
 
 interface Known {
   /**
-   * The number of ids when this was computed. That reveals any change, because connections gain ids
-   * but never lose one.
+   * How many ids the connection had when `byList` was created. Comparing the count detects any
+   * change, because a connection can gain ids but never loses one.
    */
   readonly idCount: number
   readonly byList: WeakMap<readonly Acl[], number>
 }
 
 /**
- * Remembers which permissions long ACLs give to the ids of a connection. A list can have tens of
- * thousands of entries, and one request can check it as many times. Without this cache that would
- * block the member for hours.
+ * Remembers which permissions long ACLs give to the ids of a connection. An ACL can have tens of
+ * thousands of entries, and a single request can check it tens of thousands of times. Without this
+ * cache, such a request would block the member for hours.
  */
 export class LongAcls {
   readonly #known = new WeakMap<readonly Id[], Known>()

@@ -1,9 +1,10 @@
 import type { Acl, Id } from '../../lib/wire/records/data.ts'
 
 /**
- * Whether one of `ids` proves who the client is. An address only shows where the client is. Any
- * name and password make an id of scheme digest, so that proves something only if `acl` names the
- * id. Ids of the other schemes were verified: by the super user's password, or by a certificate.
+ * Whether one of `ids` proves who the client is. An `ip` id doesn't, because it only shows where
+ * the client is. A `digest` id counts only if `acl` names it, because a client gets such an id for
+ * any name and password. Ids of the other schemes were verified: by the super user's password, or
+ * by a certificate.
  */
 export function isProven(ids: readonly Id[], acl: readonly Acl[]): boolean {
   return ids.some(({ scheme, id }) => {

@@ -37,7 +37,9 @@ export type AuthStep =
 
 /** One side of the exchange on one connection. It ends with `done` or `failed`. */
 export interface AuthExchange {
-  /** The first bytes of the connecting side; empty on the accepting side. */
+  /**
+   * The bytes that this side sends first. They are empty on the side that accepted the connection.
+   */
   readonly opening: Uint8Array
   /** Handles received bytes, which may be split into chunks anywhere. */
   push(chunk: Uint8Array): AuthStep
@@ -50,13 +52,14 @@ const MAGIC_BYTES = 8
 /** The size of the magic number, the status and the length of the token. */
 const PACKET_FIXED_BYTES = 16
 
-/** The reason of a failure that the accepting side has reported. */
+/** The reason that the connecting side gives when the accepting side has reported a failure. */
 export const REFUSED = 'refused'
 
 /**
  * Whether a Kerberos principal is that of a member. As with Apache, its host must be one of
  * `hosts`. The service and the realm of the principal are not checked. A peer with this member's
- * `own` principal has this member's key, so it needs no server line.
+ * `own` principal is always admitted, even if no `server.N` entry names its host, because it has
+ * this member's key.
  */
 export function admitMember(
   principal: string,
@@ -120,8 +123,8 @@ export class AcceptingExchange implements AuthExchange {
   #hasBegun = false
 
   /**
-   * Unless authentication is required, a member that does not authenticate, or fails, is accepted
-   * too.
+   * If `isRequired` is false, a member is also accepted if it doesn't authenticate, or if its
+   * authentication fails.
    */
   constructor(side: SaslSide, isRequired: boolean) {
     this.#side = side
@@ -149,8 +152,8 @@ export class AcceptingExchange implements AuthExchange {
   }
 
   /**
-   * Handles the end of the input. In an election, the member with the smaller id only asks the
-   * other one to connect back, so it may send nothing after its id.
+   * Handles the end of the input. The peer may send nothing after its id: in an election, the
+   * member with the smaller id connects only to ask the other one to connect back.
    */
   end(reason: string): AuthStep {
     return this.#without(reason, NOTHING)

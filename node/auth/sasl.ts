@@ -24,7 +24,7 @@ export interface ClientSaslOptions {
   readonly kerberos?: { readonly acceptor: Acceptor; readonly naming: Naming } | undefined
   /** In FIPS mode, DIGEST-MD5 is refused. */
   readonly isFipsMode: boolean
-  /** Users that pass every check. */
+  /** The users that pass every ACL check. */
   readonly superUsers: readonly string[]
   /**
    * If true, a client that fails to log in may continue without a SASL identity, unless SASL is
@@ -40,7 +40,7 @@ export const REFUSING: SaslSide = {
 
 export class ClientSasl {
   readonly allowFailedClients: boolean
-  /** True if checking a token takes about as long as a hundred reads. */
+  /** True with Kerberos, where checking a token takes about as long as a hundred reads. */
   readonly isCostly: boolean
   readonly #options: ClientSaslOptions
 
@@ -50,7 +50,7 @@ export class ClientSasl {
     this.isCostly = options.kerberos !== undefined
   }
 
-  /** Begins the exchange of a connection, which has only one. */
+  /** Begins the SASL exchange of a connection. A connection has at most one. */
   begin(random: Random): SaslSide {
     const { hash, passwordOf, isFipsMode, kerberos } = this.#options
     if (kerberos !== undefined) {

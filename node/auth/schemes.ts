@@ -115,12 +115,14 @@ function digestScheme(options: SchemeOptions): Scheme {
   }
 }
 
-/** A SASL user that every ACL of the scheme admits (client.md "Permission check"). */
+/**
+ * The SASL user that matches every ACL entry of the scheme `sasl` (client.md "Permission check").
+ */
 const SASL_SUPER = 'super'
 
 /**
- * ACLs of scheme sasl. Clients authenticate for it with sasl requests, not with auth requests. An
- * ACL for `wildcard` applies to every SASL user.
+ * ACLs of scheme sasl. Clients authenticate for this scheme with sasl requests, not with auth
+ * requests. An ACL for `wildcard` applies to every SASL user.
  */
 export function saslScheme(wildcard: string | undefined): Scheme {
   return {

@@ -12,8 +12,8 @@ export function mayChange(subtrees: Subtrees, path: string): boolean {
 }
 
 /**
- * Whether the user may read or watch a path. The configuration znode is allowed too, because
- * Curator follows it.
+ * Whether the user may read or watch a path. `/zookeeper/config` is always allowed, because Curator
+ * watches it.
  */
 export function mayRead(subtrees: Subtrees, path: string): boolean {
   return mayChange(subtrees, path) || path === CONFIG_PATH

@@ -5,7 +5,10 @@ import type { Scheme } from './schemes.ts'
 
 export const X509 = 'x509'
 
-/** The subject `superUser` has all permissions. */
+/**
+ * Creates the scheme `x509`. A client whose certificate has the subject `superUser` has all
+ * permissions.
+ */
 export function x509Scheme(superUser: string | undefined): Scheme {
   return {
     name: X509,

@@ -25,8 +25,8 @@ interface Statement {
 }
 
 /**
- * The leases that may still be running. They end when all `holders` have joined, or at
- * `holdersEndMs`, but never before `othersEndMs`.
+ * The leases that may still be running. They end when all `holders` have joined this leader, or at
+ * `holdersEndMs` at the latest, but never before `othersEndMs`.
  */
 interface Outstanding {
   readonly holders: readonly PeerId[]
@@ -35,14 +35,16 @@ interface Outstanding {
 }
 
 /**
- * Tells a new leader when the leases of earlier leaders have ended. A member gives up its lease
- * before it joins, so the leader needs to know which members may hold one. It has three sources,
- * and takes the earliest result:
+ * Tells a new leader when the leases of earlier leaders have ended. A member gives up its old lease
+ * before it joins, so the leader can stop waiting once all members that may hold a lease have
+ * joined. It estimates the end in three ways, and uses the earliest result:
  *
- * 1. The previous leader names the holders. That is the case after every hand-over.
- * 2. Otherwise, every member of the configuration counts as a holder. The members say for how long
- *    observers without a server line may hold leases.
- * 3. No earlier leader had a quorum after this one began, so all leases end one lease later.
+ * 1. The previous leader has joined, and names the members that hold its leases. That is the case
+ *    after every hand-over.
+ * 2. Otherwise, every member of the configuration counts as a holder. The members that join report
+ *    how long observers without a `server.N` entry may still hold leases.
+ * 3. No earlier leader had a quorum after this one began, so all earlier leases have ended when the
+ *    length of one lease has passed since then.
  */
 export class EarlierLeases {
   readonly #start: Start
@@ -70,8 +72,8 @@ export class EarlierLeases {
   }
 
   /**
-   * Records that a member has joined, with the notes of its introduction. Only its first
-   * introduction in this epoch counts.
+   * Records that a member has joined. `notes` is what it said about leases when it introduced
+   * itself. Only its first introduction in this epoch counts.
    */
   joined(member: PeerId, notes: PingNotes, nowMs: number): void {
     if (nowMs >= this.#endMs || this.#joinedAtMs.has(member)) return
@@ -82,7 +84,8 @@ export class EarlierLeases {
       unlistedEndMs: endOf(notes['unlisted-lease']),
       informed: epoch === undefined ? undefined : { epoch, endMs: endOf(notes['known-lease']) },
     })
-    // After a gap in the epochs, another leader may have granted leases in between.
+    // Trust the list of holders only if the member led the previous epoch. If there was an epoch in
+    // between, its leader may have granted other leases.
     if (notes['led-epoch'] === this.#start.epoch - 1) {
       this.#named = {
         holders: notes.holder ?? [],
@@ -99,8 +102,8 @@ export class EarlierLeases {
     const { epoch, isQuorum, leaseMs, nowMs } = this.#start
     const all = [...this.#statements.values()]
     const known = all.flatMap(({ informed }) => informed ?? [])
-    // If every earlier quorum includes an informed voter, the guesses of the other members add
-    // nothing.
+    // A member is informed if its last leader told it about leases. If every possible earlier
+    // quorum includes such a voter, ignore the other members, which can only guess.
     const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
     const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
     const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))

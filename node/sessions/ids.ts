@@ -8,8 +8,8 @@ const LONG_MIN = -(1n << 63n)
 export const PASSWORD_BYTES = 16
 
 /**
- * The first session id that a member gives out: its server id in the top byte, 40 bits of time
- * below.
+ * Returns the first session id that a member gives out. The top byte is its server id, followed by
+ * 40 bits of the current time.
  */
 export function firstSessionId(nowMs: number, serverId: PeerId): SessionId {
   const time = BigInt.asUintN(64, BigInt(Math.floor(nowMs)) << 24n) >> 8n

@@ -15,7 +15,10 @@ interface LeaderLeasesOptions {
   readonly sessions: () => Iterable<Session>
 }
 
-/** Tells an established leader whether another member may still serve a silent session. */
+/**
+ * Tells an established leader whether another member may still be serving a session that the leader
+ * hasn't heard from.
+ */
 export class LeaderLeases {
   readonly epoch: number
   readonly earlier: EarlierLeases
@@ -40,14 +43,17 @@ export class LeaderLeases {
     })
   }
 
-  /** Reads what an observer master says. Call this before `learner` counts the report. */
+  /**
+   * Handles what an observer master reports about observers that have joined it or were lost. Call
+   * this before `learner` counts the report.
+   */
   onObservers(link: number, learner: LearnerLease, notes: PingNotes, nowMs: number): void {
     for (const id of notes.joined ?? []) {
       learner.observers.add(id)
       this.earlier.joined(id, notes, nowMs)
     }
     const lostMs = notes['lost-lease']
-    // The master's previous report still covered the sessions of the observers that it has now
+    // The master's previous report still included the sessions of the observers that it has now
     // lost.
     if (lostMs !== undefined) {
       this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
@@ -90,8 +96,8 @@ export class LeaderLeases {
   }
 
   /**
-   * Keeps the sessions of this link alive during `lease`, because its holders may still serve them
-   * and can't report that.
+   * Keeps the sessions of this link from expiring during `lease`. The lease's holders may still be
+   * serving those sessions, but can no longer report that to the leader.
    */
   #keepSessions(link: number, { reportedToMs }: LearnerLease, lease: LostLease): void {
     for (const session of this.#options.sessions()) {

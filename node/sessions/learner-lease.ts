@@ -6,7 +6,7 @@ import { NEVER } from './lease-times.ts'
 
 /**
  * What a leader or an observer master knows about the lease of the learner on one link. All times
- * are those of its own monotonic clock.
+ * are on the monotonic clock of that leader or observer master.
  */
 export class LearnerLease {
   /** The notes with which the learner introduced itself. */
@@ -14,7 +14,10 @@ export class LearnerLease {
   /** The observers to which the learner passes its lease on. */
   readonly observers: Set<PeerId> = new Set()
   #member: PeerId | undefined = undefined
-  /** When the pings without an answer were sent, oldest first. Answers keep that order. */
+  /**
+   * The send times of the pings that haven't been answered yet, oldest first. The answers arrive in
+   * the same order.
+   */
   readonly #pings = new Ring<number>()
   #followedAtMs = NEVER
   #observedAtMs = NEVER
@@ -23,7 +26,8 @@ export class LearnerLease {
   #grantedToMs = NEVER
   #heardAtMs = NEVER
   /**
-   * The learner's clock is at least this far ahead. It is undefined if the learner takes no lease.
+   * A lower bound for how far the learner's clock is ahead of ours. It is undefined if the learner
+   * takes no lease.
    */
   #offsetMs: number | undefined
   readonly #leaseMs: number
@@ -52,8 +56,8 @@ export class LearnerLease {
   }
 
   /**
-   * The latest time at which the learner is known to have followed this epoch, without having
-   * promised a later one.
+   * The latest time at which the learner is known to have been following this epoch. It hadn't
+   * accepted a later epoch by then.
    */
   get followedAtMs(): number {
     return this.#followedAtMs
@@ -67,7 +71,7 @@ export class LearnerLease {
     return this.#observedAtMs
   }
 
-  /** The learner has reported every session that it or its observers heard before this time. */
+  /** The learner has reported all sessions that it or its observers heard from before this time. */
   get reportedToMs(): number {
     return this.#reportedToMs
   }
@@ -95,8 +99,8 @@ export class LearnerLease {
   }
 
   /**
-   * Records a packet from the learner. Any packet counts, because pings reach a follower late when
-   * proposals are queued before them.
+   * Records a packet from the learner. Any packet counts as a sign of life, not only the answer to
+   * a ping, because pings reach a follower late when proposals are queued before them.
    */
   heard(nowMs: number): void {
     if (this.#member !== undefined) this.#heardAtMs = Math.max(this.#heardAtMs, nowMs)
@@ -116,8 +120,9 @@ export class LearnerLease {
   }
 
   /**
-   * Grants a lease, and returns its end on the learner's clock, so that a delayed packet can't
-   * extend it. It never outlasts `ownEndMs`, the end of the grantor's own lease.
+   * Grants a lease, and returns its end. The end is a time on the learner's clock, not a duration,
+   * so that a delayed packet can't extend the lease. The lease never outlasts `ownEndMs`, the end
+   * of the grantor's own lease.
    */
   grant(ownEndMs: number): number | undefined {
     if (this.#offsetMs === undefined) return undefined

@@ -9,24 +9,29 @@ interface Led {
 }
 
 /**
- * What a member remembers about leases from one role to the next. It tells each new leader, which
- * draws the conclusions (`EarlierLeases`). Nothing of it is stored on disk.
+ * What a member remembers about leases from one role to the next. The member reports this to each
+ * new leader, which works out when the earlier leases end (`EarlierLeases`). None of it is stored
+ * on disk.
  */
 export class LeaseMemory {
   /**
-   * When the leases end whose holders have no server line, so that the next leader can't know them.
+   * When the leases of members without a `server.N` entry end. The next leader can't know about
+   * those members from its configuration.
    */
   #othersEndMs: number
   /**
-   * When such leases end, according to what this member has seen itself. Its leader may not know of
-   * them yet.
+   * When the leases of members without a `server.N` entry end, according to what this member has
+   * seen itself. Its leader may not know of those leases yet.
    */
   #unlistedEndMs = NEVER
   /** The last leader, if it has described its leases. */
   #informed: { readonly epoch: number; readonly leaseMs: number } | undefined = undefined
   #led: Led | undefined = undefined
 
-  /** The previous process may have granted leases that last until `othersEndMs`. */
+  /**
+   * `othersEndMs` is the time until which leases may last that this member granted before it
+   * restarted.
+   */
   constructor(othersEndMs: number) {
     this.#othersEndMs = othersEndMs
   }
@@ -35,14 +40,14 @@ export class LeaseMemory {
     return this.#unlistedEndMs
   }
 
-  /** Records that a member without a server line may hold a lease until this time. */
+  /** Records that a member without a `server.N` entry may hold a lease until `endMs`. */
   unlistedUntil(endMs: number): void {
     this.#unlistedEndMs = Math.max(this.#unlistedEndMs, endMs)
   }
 
   /**
-   * Stores what the leader has said about leases. An established leader also speaks for its
-   * predecessors, so this replaces what they said.
+   * Stores what the leader has said about leases. This replaces what earlier leaders said, because
+   * an established leader's statement covers their leases too.
    */
   inform(epoch: number, leaseMs: number, othersEndMs: number): void {
     this.#informed = { epoch, leaseMs }

@@ -13,16 +13,18 @@ export function readTimeoutMs(timeoutMs: number): number {
 }
 
 /**
- * A session expires at least this long after its timeout. That covers the time that the last frame
- * takes to reach the client, and the 100 ms that the Java client takes to report a lost connection.
+ * Returns the margin that the leader waits, at least, after a session's timeout before it expires
+ * the session. The margin covers the time that the last frame takes to reach the client, and the
+ * 100 ms that the Java client takes to report a lost connection.
  */
 export function expiryMarginMs(tickMs: number): number {
   return tickMs / 4
 }
 
 /**
- * A member sends to a client for this long after the client's last request. An idle client pings
- * after a third of its timeout, and a part of the margin allows for a ping that is a little late.
+ * Returns how long after a client's last request a member may still send to that client. An idle
+ * client pings after a third of its timeout. A part of the expiry margin is added, to allow for a
+ * ping that is a little late.
  */
 export function sendWindowMs(timeoutMs: number, tickMs: number): number {
   return timeoutMs / 3 + expiryMarginMs(tickMs) / 5
@@ -30,45 +32,54 @@ export function sendWindowMs(timeoutMs: number, tickMs: number): number {
 
 /**
  * The leader expires a session only if reports show that its client was silent for this long. So
- * after a shorter silence a learner knows that the session lives, and need not ask.
+ * after a shorter silence, a learner knows that the session is alive, and doesn't need to ask the
+ * leader.
  */
 export function provenSilenceMs(timeoutMs: number): number {
   return timeoutMs / 2
 }
 
-/** After the lease of a lost member has ended, its client has this long to notice it and move. */
+/**
+ * Returns how long a client has to notice that its member is cut off and to move to another one,
+ * after that member's lease has ended.
+ */
 export function moveTimeMs(timeoutMs: number, tickMs: number): number {
   return readTimeoutMs(timeoutMs) + tickMs
 }
 
 /**
- * How long the renewal of a lease can take. Pings pass it on every half tick, and it takes three
- * steps to reach an observer through an observer master.
+ * How many ticks the renewal of a lease can take. Pings are sent every half tick, and a renewal
+ * needs three of them to reach an observer through an observer master.
  */
 export const RENEWAL_TICKS = 1.5
 
 /**
- * How long a member serves after a ping that a quorum has answered. A learner hears of that answer
- * with the next ping. So it serves for syncLimit after the last ping, as long as Apache's does.
+ * Returns how long a member may serve clients after a ping that a quorum has answered. A learner
+ * hears that the ping was answered only with the next ping, half a tick later. With that half tick
+ * added, it serves for syncLimit after the last ping, just like an Apache learner.
  */
 export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
 }
 
-/** The longest lease, which is the syncLimit of Apache's sample configuration (decision 15). */
+/**
+ * The longest lease, in ticks. It equals the syncLimit of Apache's sample configuration (decision
+ * 15).
+ */
 const LEASE_MAX_TICKS = 5
 
 /**
- * The length of a lease. It is the first part of `serviceMs`, and the only part in which a member
- * serves the owners of ephemeral znodes.
+ * The length of a lease. A lease covers the first part of `serviceMs`. After it ends, a member no
+ * longer serves sessions that own ephemeral znodes.
  */
 export function leaseMs(syncLimitTicks: number, tickMs: number): number {
   return serviceMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)
 }
 
 /**
- * After the lease has ended, an owner of ephemeral znodes may wait this long for a new one. The
- * rest of `moveTimeMs` is left for reaching another member.
+ * Returns how long a session with ephemeral znodes may stay on a member whose lease has ended,
+ * waiting for the lease to be renewed. The rest of `moveTimeMs` is left for reaching another
+ * member.
  */
 export function renewalWaitMs(timeoutMs: number): number {
   return timeoutMs / 2

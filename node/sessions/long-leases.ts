@@ -2,9 +2,10 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { NEVER } from './lease-times.ts'
 
 /**
- * A learner of version 0.2 expects a lease for the whole of syncLimit. With a shorter one it
+ * A learner of version 0.2 expects a lease for the whole of syncLimit. If it gets a shorter one, it
  * considers its leader outdated, and never tells a client that its session has expired. So a leader
- * grants it a long lease, but only once no member can tell the next leader that all were short.
+ * grants such a learner a long lease. It first announces that to the members, so that none of them
+ * can tell the next leader that all leases were short.
  */
 export class LongLeases {
   /** The members that may still believe that all leases are short. */

@@ -1,11 +1,14 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 
-/** The lease of learners whose link has ended. They may be cut off and still serve clients. */
+/**
+ * The lease of learners whose link to the leader has ended. Those learners may be cut off from the
+ * leader, but still serving clients.
+ */
 export interface LostLease {
   readonly lostAtMs: number
   /** The members that have not come back yet. Undefined if the leader doesn't know them all. */
   readonly holders: Set<PeerId> | undefined
-  /** When the lease ends. It becomes earlier if the last holder returns before then. */
+  /** When the lease ends. It is moved earlier if the last holder rejoins before then. */
   endMs: number
 }
 
@@ -21,8 +24,9 @@ export class LostLeases {
 
   /**
    * Records that the member has answered a packet that was sent at `sinceMs`, on a link that still
-   * exists. A member gives up its lease before it opens another link. An answer to an older packet
-   * proves nothing, because it may belong to a link that the member used before the lost one.
+   * exists. A member gives up its lease before it opens another link, so it no longer holds the
+   * leases that were lost before `sinceMs`. An answer to an older packet proves nothing, because it
+   * may belong to a link that the member used before the lost one.
    */
   present(member: PeerId, sinceMs: number, nowMs: number): void {
     for (const lease of this.#leases) {

@@ -39,8 +39,8 @@ export class ObserverLeases {
   takeReport(nowMs: number): PingNotes {
     let lagMs = 0
     for (const observer of this.#present.keys()) {
-      // Treat an observer as lost when its lease ends. Its link stays open for syncLimit, which may
-      // be far longer.
+      // Treat an observer as lost when its lease ends. Don't wait for its link to close, which
+      // takes syncLimit and may be far longer.
       if (observer.sendsNotices && observer.endMs <= nowMs) this.lose(observer)
       else lagMs = Math.max(lagMs, nowMs - observer.followedAtMs)
     }

@@ -24,8 +24,8 @@ export class Session {
   /** True if only this member knows the session (client.md "Local sessions"). */
   isLocal = false
   /**
-   * True once the client has asked to close this local session. The request waits for its turn, and
-   * no write may follow it.
+   * True once the client has asked to close this local session. The close request is waiting for
+   * its turn, and no write of the session may follow it.
    */
   isCloseAsked = false
   /** Writes of a local session that this member has forwarded and that are not committed yet. */
@@ -40,8 +40,9 @@ export class Session {
   /** When the session's timeout last restarted on this member, by the monotonic clock. */
   heardAtMs = 0
   /**
-   * On the leader, the links of all learners that may serve its client. `owner` is not enough,
-   * because a delayed packet may name a member that the client has left.
+   * On the leader, the links of all learners that may be serving this session's client. `owner`
+   * alone is not enough, because a delayed packet may come from a member that the client has
+   * already left.
    */
   links: readonly number[] = NO_LINKS
   /** On the leader, the leases under which a lost learner may still serve the session. */
@@ -156,7 +157,8 @@ export class SessionTracker {
 
   /**
    * Returns the sessions that have expired, and marks them as closing so that each is returned only
-   * once. A session that `mayExpire` refuses stays due.
+   * once. A session for which `mayExpire` returns false stays due, and is checked again by the next
+   * call.
    */
   expire(nowMs: number, mayExpire: (session: Session) => boolean = () => true): Session[] {
     this.#nextBucketMs = Math.max(this.#nextBucketMs, this.#roundUp(nowMs))

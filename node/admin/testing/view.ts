@@ -1,7 +1,7 @@
 /**
- * An AdminView of fixed answers for tests. It has one session with an ephemeral znode, the
- * connection of that session and the asking connection. It does not count, expire or check
- * anything.
+ * An AdminView of fixed answers for tests. It has one session with an ephemeral znode, and two
+ * connections: that of the session, and the one that sent the admin command. It does not count,
+ * expire or check anything.
  */
 
 import { type Metrics, makeMetrics } from '../../../lib/base/metrics.ts'
@@ -59,7 +59,7 @@ const FAKE_ASKING_CONNECTION: ConnectionView = {
 
 const FAKE_CONNECTIONS = [FAKE_CONNECTION, FAKE_ASKING_CONNECTION]
 
-/** Member 1 of two voters and an observer, leading. */
+/** The state of member 1, which leads an ensemble that also has an observer. */
 export const FAKE_QUORUM: QuorumView = {
   peerId: 1,
   role: 'leading',
@@ -174,7 +174,9 @@ const authorize: AdminView['authorizeOnRoot'] = (scheme, auth, { isLocal }) => {
   return isLocal || auth === 'super:x' ? 'authorized' : 'unproven'
 }
 
-/** A serving standalone member; `changes` replace single answers. */
+/**
+ * Returns the view of a standalone member that is serving. `changes` replaces individual answers.
+ */
 export function fakeView(changes: Partial<AdminView> = {}): AdminView {
   const metrics: Metrics = makeMetrics()
   let traceMask = 306n
