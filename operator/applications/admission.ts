@@ -1,6 +1,7 @@
 /**
- * Decides which objects a cluster accepts. A tenant's names and paths follow from its namespace and
- * from the cluster's spec, so it cannot take over what another tenant has, or has left behind.
+ * Decides which ZkUsers and ZkNodes a cluster accepts. A tenant's names and paths follow from its
+ * namespace and from the cluster's spec, so a tenant can't take over the users or znodes of another
+ * one, even of a former one.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -12,7 +13,8 @@ import { no } from '../plan/finding.ts'
 import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts'
 
 /**
- * The most users of a cluster. Even with passwords of the maximum length, they fit into one Secret.
+ * The maximum number of users in a cluster. This many fit into one Secret, even with passwords of
+ * the maximum length.
  */
 export const USERS_MAX = 500
 
@@ -66,8 +68,8 @@ export function allowedSubtrees(
 }
 
 /**
- * Decides which objects are refused. Those that already hold a name or path come first, so an older
- * object that is admitted later takes nothing away from them.
+ * Decides which objects are refused. Objects that already hold a name or path are judged first, so
+ * they keep it even if an older object becomes eligible later.
  */
 function refusalsOf<T extends Application>(
   objects: readonly T[],
@@ -101,7 +103,7 @@ export function refusedUsers(
       return no('KerberosInUse', 'the ZkCluster has spec.kerberos, so it accepts no passwords')
     }
     const name = loginName(cluster, user)
-    // Every ACL of the scheme sasl admits the user super.
+    // A SASL user named `super` would pass every ACL of the scheme `sasl`.
     if (name === 'super' || name === anySaslUser(spec)) {
       return no('UserNameReserved', `${name} has a special meaning in ACLs; expected another name`)
     }
@@ -118,8 +120,9 @@ function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
 }
 
 /**
- * Why a deleted ZkNode must leave its data. A restore loses the status that says which of two
- * ZkNodes holds a subtree, so the data may be that of the one that now waits.
+ * Returns why the data of a deleted ZkNode must be kept, if it must. If another ZkNode is waiting
+ * for the same subtree, the data may belong to that one, because a restore loses the status that
+ * says which of them holds the subtree.
  */
 export function reasonToKeepData(
   node: ZkNode,

@@ -1,6 +1,6 @@
 /**
- * Maintains what `spec.auth` needs apart from pods, which is the members' Secret and the ACL of the
- * root.
+ * Maintains the parts of `spec.auth` that aren't in the pods: the Secret with the logins, and the
+ * ACL of the root znode.
  */
 
 import { Perms } from '../../lib/wire/opcodes.ts'
@@ -43,8 +43,9 @@ export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boo
 }
 
 /**
- * Writes the Secret and closes or opens the root. The Secret's annotations tell the plan how far
- * that has come. Returns false if work is left that needs no user.
+ * Writes the Secret, and restricts or opens the ACL of the root znode. The Secret's annotations
+ * report the progress to the planner. Returns false if work is left that the operator can do
+ * without a user's help.
  */
 export async function reconcileAuth(
   ports: PasswordPorts,
@@ -70,10 +71,11 @@ export async function reconcileAuth(
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
   const wasClosed = mark(Annotation.rootClosed) === 'true'
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
-  // Record this before closing the root, so that it can be opened again even after a crash.
+  // Record that the root may be closed before closing it, so that the operator knows to reopen it
+  // later, even if it crashes in between.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
-  // Older pods belong to an earlier ZkCluster of this name.
+  // Pods that are older than the ZkCluster belong to an earlier one with the same name.
   const own = members.filter(({ createdMs }) => createdMs >= cluster.meta.createdMs)
   if (secret === undefined && own.some(each => each.auth !== undefined)) {
     const { meta } = cluster

@@ -1,4 +1,7 @@
-/** The finalizer of ZkNodes with `whenDeleted: Delete`. It never holds an object for long. */
+/**
+ * The finalizer of ZkNodes with `whenDeleted: Delete`. It never delays a deletion for long (see
+ * DELETION_MS).
+ */
 
 import { writeReadyStatus } from '../controller/write-status.ts'
 import { no } from '../plan/finding.ts'
@@ -9,8 +12,8 @@ import { keyOf, readNode, type ZkNode } from './objects.ts'
 export const FINALIZER = 'zkcluster.dev/delete-data'
 
 /**
- * After this time, the object is released even if data is left, so that its namespace can be
- * deleted.
+ * After this time, the finalizer is removed even if data is left, so that the ZkNode's namespace
+ * can be deleted.
  */
 export const DELETION_MS = 300_000
 
@@ -21,7 +24,10 @@ async function setFinalizer(kube: KubeApi, node: ZkNode, isWanted: boolean): Pro
   await kube.patch(keyOf(node), { metadata: { finalizers } }, { uid, resourceVersion })
 }
 
-/** Returns the object as it is afterwards; undefined if it was replaced or deleted meanwhile. */
+/**
+ * Adds or removes the finalizer. Returns the updated ZkNode, or undefined if it was replaced or
+ * deleted meanwhile.
+ */
 export async function reconcileFinalizer(
   kube: KubeApi,
   node: ZkNode,
@@ -48,7 +54,7 @@ export async function release(kube: KubeApi, node: ZkNode, problem?: string): Pr
   await setFinalizer(kube, node, false)
 }
 
-/** A call of `TreeSession.remove`, or why there is no session. */
+/** A function that calls `TreeSession.remove`, or a text that says why there is no session. */
 type Removal = (() => Promise<boolean>) | string
 
 /**

@@ -42,7 +42,7 @@ export async function observeMembers(
   )
 }
 
-/** Members that read the Secret, and have an older revision of it. */
+/** Returns the members that use the logins Secret but have loaded an older revision of it. */
 export function behind(members: readonly MemberPod[], revision: number): readonly MemberPod[] {
   return members.filter(({ answer }) => (answer?.loginRevision ?? revision) < revision)
 }
@@ -51,8 +51,8 @@ export function behind(members: readonly MemberPod[], revision: number): readonl
 const KUBELET_SYNC_MS = 120_000
 
 /**
- * Touches pods, which makes their kubelets update the mounted Secret at once. If the operator lacks
- * that permission, the update just takes longer.
+ * Changes an annotation on the pods that have outdated logins, which makes their kubelets update
+ * the mounted Secret at once. If the operator lacks that permission, the update just takes longer.
  */
 export async function refreshMounts(
   kube: KubeApi,

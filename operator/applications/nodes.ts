@@ -32,7 +32,7 @@ export interface NodeState {
 
 const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.write, a: Perms.admin }
 
-/** An ACL that grants nothing, because members refuse an empty list. */
+/** An ACL that grants nothing. It has one entry, because members reject an empty list. */
 const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
 
 const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
@@ -42,7 +42,7 @@ function limitedBy(top: string): Finding {
   return yes('Applied', `${MATCHES.message}; ${quota}`)
 }
 
-/** Reconciles a ZkNode that holds its path. */
+/** Reconciles a ZkNode that has been granted its path. */
 export async function reconcileNode(
   state: NodeState,
   node: ZkNode,
@@ -50,7 +50,7 @@ export async function reconcileNode(
   const { kube, tree, discovery } = state
   const { path, quota } = node.spec
   const before = { ...node.status, path }
-  // An election changes nothing about the znode.
+  // If no leader answers, a ready ZkNode stays ready, because an election doesn't affect its znode.
   const unheard = (message: string) =>
     [wasReady(node) ? MATCHES : no('ClusterNotReady', message), before] as const
   const hosts = textAt(discovery, 'ZOOKEEPER_HOSTS')
@@ -108,7 +108,10 @@ function aclOf(
 
 const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')
 
-/** Whether some members don't have the scheme sasl or `enforceQuota` yet. */
+/**
+ * Whether some members still run without `spec.auth`, so that they lack the ACL scheme `sasl` and
+ * `enforceQuota`.
+ */
 export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'members'>): boolean {
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)
 }

@@ -15,8 +15,8 @@ export class NotReadyError extends Error {
 }
 
 /**
- * Converts an error to a condition, so that a full or terminating namespace doesn't hold up the
- * others. Unexpected errors are rethrown.
+ * Converts an error to a condition, so that a namespace that is terminating or over its quota
+ * doesn't hold up the objects of other namespaces. Unexpected errors are rethrown.
  */
 export function findingOf(error: unknown): Finding {
   if (error instanceof NotReadyError) return error.finding

@@ -47,7 +47,10 @@ export function readNode(object: LiveObject): ZkNode {
   return read(ZK_NODE, object)
 }
 
-/** The objects that name this cluster, oldest first. A kind that is not installed has none. */
+/**
+ * Lists the ZkUsers and ZkNodes that name this cluster, oldest first. A list is empty if its CRD
+ * isn't installed.
+ */
 export async function listApplications(
   kube: KubeApi,
   namespaces: readonly string[],

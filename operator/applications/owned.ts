@@ -23,8 +23,9 @@ export function ownedBy({ kind, meta }: Application): Manifest['metadata'] {
 }
 
 /**
- * The object of this kind that has the name of `owner`, if it exists. Throws NotReadyError if it
- * belongs to something else. One that has lost its owner, as in a restored namespace, is adopted.
+ * Reads the object of this kind that has the same name as `owner`, if it exists. Throws
+ * NotReadyError if the object belongs to something else. An object that has lost its owner, as in a
+ * restored namespace, is adopted.
  */
 export async function getOwned(
   kube: KubeApi,
@@ -46,8 +47,8 @@ export async function getOwned(
 }
 
 /**
- * Applies a Secret or ConfigMap with the labels of the cluster's `spec.labels`, unless `found` has
- * its data, labels, annotations and owner already. Returns what the object has afterwards.
+ * Applies a Secret or ConfigMap, with the cluster's `spec.labels` added. Skips the write if `found`
+ * already has the same data, labels and annotations, and an owner. Returns the resulting manifest.
  */
 export async function applyChanged(
   kube: KubeApi,

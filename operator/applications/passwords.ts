@@ -36,8 +36,8 @@ export function secretData(texts: Labels): Labels {
 }
 
 /**
- * Returns what is wrong with a password. A single one that members can't parse would keep them all
- * from starting.
+ * Returns what is wrong with a password. All passwords share one JAAS file, so a single one that
+ * members can't parse would keep every member from starting.
  */
 function faultOf(password: string): string | undefined {
   if (password === '') return 'is empty'
@@ -92,7 +92,7 @@ export async function generatedPassword(
 ): Promise<string> {
   const found = await getOwned(kube, KINDS.secret, user)
   const known = found && annotationOf(found, Annotation.rotatedAt)
-  // Removing the field doesn't replace the password.
+  // Removing `spec.rotatedAt` doesn't rotate the password.
   const rotatedAt = user.spec.rotatedAt ?? known ?? ''
   const kept = rotatedAt === (known ?? '') ? secretText(found, 'password') : undefined
   const where = `the key password of Secret ${user.meta.name}`

@@ -1,6 +1,7 @@
 /**
  * The quotas with which a cluster limits its tenants. ZooKeeper applies only the nearest quota
- * above a znode, so no ZkNode may have one of its own there.
+ * above a znode, so a ZkNode within a tenant's quota may not have its own, which would override the
+ * tenant's.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -15,8 +16,8 @@ import { findTenant } from './admission.ts'
 export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
 
 /**
- * Sets the tenants' quotas. `namespaces` are those with ZkUsers or ZkNodes, which the entry `*` may
- * stand for.
+ * Sets the tenants' quotas. `namespaces` lists the namespaces that have ZkUsers or ZkNodes, because
+ * the tenant entry `*` may apply to them.
  */
 export async function applyTenantQuotas(
   tree: TreeSession,

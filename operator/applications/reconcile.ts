@@ -1,6 +1,6 @@
 /**
- * One pass over the ZkUsers and ZkNodes of a cluster. It has a queue of its own, so it neither
- * waits for a rolling restart nor delays a repair.
+ * One pass over the ZkUsers and ZkNodes of a cluster. These passes have their own queue, so they
+ * neither wait for a rolling restart nor delay the repair of a member.
  */
 
 import type { Clock } from '../../lib/base/ports.ts'
@@ -46,8 +46,8 @@ export interface ApplicationPorts extends PasswordPorts {
 }
 
 /**
- * When the next pass runs. The operator may not watch Secrets, so it only notices a new password
- * then.
+ * The pause before the next pass. The operator isn't allowed to watch Secrets, so it notices a new
+ * password only in that pass.
  */
 const AGAIN_MS = { wait: 2000, rest: 30_000 } as const
 
@@ -71,7 +71,8 @@ export async function reconcileApplications(
 ): Promise<Result> {
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
-  // With the permissions of an older version, clusters work without these kinds.
+  // If the operator has the permissions of an older version, it can't list these kinds. Clusters
+  // must still work then.
   const listing = await listApplications(kube, namespaces, { namespace, name }).catch(
     (error: unknown) => {
       if (hasReason(error, 'Forbidden')) return error
@@ -129,8 +130,8 @@ async function report<Status extends Application['status']>(
 }
 
 /**
- * Handles the objects of a cluster that doesn't exist. A ZkNode keeps its claim to its path,
- * because the next ZkCluster of this name may find the same disks.
+ * Handles the objects of a cluster that doesn't exist. A ZkNode keeps its path, because the next
+ * ZkCluster with this name may reuse the disks that hold its data.
  */
 async function abandon(
   ports: ApplicationPorts,
@@ -227,7 +228,8 @@ async function openTree(
 ): Promise<TreeSession | undefined> {
   const leaders = members.filter(({ answer }) => answer?.role === 'leader' && answer.isServing)
   const host = leaders[0]?.address
-  // In a split, a change could go to the side whose data is given up.
+  // Make no changes while the ensemble is split, because they could go to the side whose data is
+  // later discarded.
   const isSplit = status.conditions?.some(({ reason }) => reason === 'TwoEnsembles') === true
   if (host === undefined || leaders.length > 1 || isSplit) return undefined
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.secret(name) })

@@ -48,7 +48,8 @@ export async function judgeUsers(
         login = { uid: meta.uid, name, password, since, previous: login?.password }
       }
     } catch (error) {
-      // A Secret that is being replaced must not lock the application out.
+      // Keep the previous password, so that the application isn't locked out while its Secret is
+      // being replaced.
       const found = findingOf(error)
       problem = login
         ? { ...found, message: `${found.message}; the previous password remains valid` }
@@ -71,7 +72,7 @@ export async function judgeUsers(
     return { user, name, login, problem }
   }
   const judged: JudgedUser[] = []
-  // One at a time, so that many users do not take all connections to the API server.
+  // Handle one user at a time, so that many users don't take up all connections to the API server.
   for (const user of users) judged.push(await judge(user))
   return judged
 }
@@ -90,8 +91,8 @@ export function userStatus(
 }
 
 /**
- * Reports whether the members have a user's password. `isKnown` says that all had it before, so one
- * that is away has it too.
+ * Reports whether the members have a user's password. `isKnown` is true if all members had it
+ * earlier. A member that is now unreachable is then assumed to have it too.
  */
 function delivery(
   members: readonly MemberPod[],

@@ -1,4 +1,4 @@
-/** Events for changed conditions, for users who watch events only. */
+/** Creates Kubernetes events when conditions change, for users who only watch events. */
 import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { hasEnded } from '../plan/rebalance.ts'
 import { OBSTACLES } from '../plan/scaling-obstacles.ts'
@@ -16,9 +16,7 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
   BackupHealthy: 'False',
 }
 
-/**
- * The one reason that gets no event, because an election ends before an administrator could react.
- */
+/** The only reason that gets no event. An election is over before an administrator could react. */
 const SHORT = 'Electing'
 
 /**
@@ -31,7 +29,10 @@ const POOL_REFUSALS: readonly string[] = ['ClusterNotFound', 'NoFreeIds']
 
 export type Announcement = Omit<EventRecord, 'about'>
 
-/** Conditions that have turned bad, are bad for another reason, or have recovered. */
+/**
+ * Returns an event for each condition that has started to report a problem, reports it for a
+ * different reason, or has recovered.
+ */
 export function announcements(
   now: readonly Condition[],
   before: readonly Condition[],
@@ -52,8 +53,8 @@ export function announcements(
 }
 
 /**
- * The events of a restore. Every empty start is reported, because a mistyped destination looks like
- * the empty archive of a first start.
+ * Returns a warning if a restore found no data. Even a first start gets it, because the operator
+ * can't tell a new, empty archive from a mistyped destination.
  */
 export function restoreAnnouncements(
   now: ZkClusterStatus,

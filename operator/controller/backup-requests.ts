@@ -1,6 +1,6 @@
 /**
- * Handles ZkBackups, each of which is one request to the archiver. They don't wait for any step of
- * the plan.
+ * Handles ZkBackups, each of which is one request to the archiver. They are handled independently
+ * of the plan's steps.
  */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
@@ -24,8 +24,8 @@ function isOpen({ meta, status }: ZkBackup): boolean {
 }
 
 /**
- * Passes the requests on, and returns whether the archiver is working on something that a user is
- * waiting for.
+ * Passes open ZkBackups on to the archiver. Returns whether the archiver is working on something
+ * that a user is waiting for.
  */
 export async function serveRequests(ports: ActPorts, observed: Observed): Promise<boolean> {
   const { backups, nowMs } = observed
@@ -85,8 +85,8 @@ export async function refuseRequests(
 }
 
 /**
- * Writes the status of exactly the ZkBackup that was observed, because a later one with the same
- * name needs a later copy.
+ * Writes the status of exactly the ZkBackup that was observed. If it has been recreated with the
+ * same name, the new ZkBackup needs a newer copy and must not get this status.
  */
 async function writeBackupStatus(
   kube: KubeApi,

@@ -1,6 +1,6 @@
 /**
- * Touches pods after their certificates have changed. That makes each kubelet update the mounted
- * Secrets at once, instead of a minute later.
+ * Changes an annotation on pods after their certificates have changed. That makes each kubelet
+ * update the mounted Secrets at once, instead of a minute later.
  */
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -10,10 +10,13 @@ import { awaitedMembers, DELIVERY_MS } from '../plan/certificates.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
-/** Each change of a pod causes another pass, so the annotation keeps its value for this long. */
+/**
+ * How long the annotation keeps one value. Every change of a pod triggers another reconciliation,
+ * so a new value each time would cause a loop.
+ */
 const REPEAT_MS = 5000
 
-/** Touches the pods that need it. A failure only delays the delivery. */
+/** Annotates the pods that still lack the new certificates. A failure only delays the delivery. */
 export async function deliverCertificates(kube: KubeApi, observed: Observed): Promise<void> {
   const {
     cluster: { meta, spec },

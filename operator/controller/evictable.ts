@@ -1,7 +1,7 @@
 /**
- * Lets the cluster autoscaler evict observers. It keeps the node of a pod with an emptyDir, unless
- * an annotation names that volume. Observers get it on their pods, because a change of the template
- * would restart them.
+ * Lets the cluster autoscaler evict observers. The autoscaler doesn't remove a node that has a pod
+ * with an emptyDir volume, unless an annotation on the pod names that volume. The operator sets the
+ * annotation directly on the pods, because changing the template would restart them.
  */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'

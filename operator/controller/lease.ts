@@ -34,10 +34,10 @@ export class Lease {
   #isHeld = false
   /** Fires before other operators may consider our lease expired. */
   #end: Alarm | undefined
-  /** The holder's last renewal, and since when we have seen it unchanged. */
+  /** The resource version of the holder's last renewal, and when we first saw it. */
   #seen: { readonly renewal: string; readonly sinceMs: number } | undefined
   #isStopped = false
-  /** The holder that the log named last. */
+  /** The holder that we last logged, so that each holder is logged only once. */
   #awaited = ''
 
   constructor(options: LeaseOptions) {
@@ -82,8 +82,8 @@ export class Lease {
   }
 
   /**
-   * Holds the lease, counting from the start of the API call, so that we stop before others may see
-   * it expire.
+   * Sets the timer after which we give up the lease. It counts from the start of the API call, so
+   * that we stop acting before other operators may consider the lease expired.
    */
   #holdFrom(askedMs: number): void {
     const { clock, timers, durationMs, renewMs, onLost } = this.#options
@@ -153,7 +153,10 @@ export class Lease {
     return kube.patch({ ...KINDS.lease, namespace, name }, patch, { uid, resourceVersion })
   }
 
-  /** A policy that requires a label would otherwise refuse the lease, and no operator could act. */
+  /**
+   * The lease's labels. Without them, an admission policy that requires a label would reject the
+   * lease, and no operator could act.
+   */
   #labels(): { readonly labels?: Labels } {
     const { labels = {} } = this.#options
     return Object.keys(labels).length === 0 ? {} : { labels }

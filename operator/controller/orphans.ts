@@ -1,4 +1,7 @@
-/** What remains when a ZkCluster does not exist: pools of observers, and pods without an owner. */
+/**
+ * Cleans up what remains when a ZkCluster doesn't exist: pools of observers, and pods without an
+ * owner.
+ */
 import { KINDS } from '../api/kinds.ts'
 import { controllerUid, numberAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
@@ -9,9 +12,9 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import { writePoolStatus } from './write-status.ts'
 
 /**
- * Observers without an ensemble serve no clients. They are stopped, and start again with the next
- * ZkCluster of that name. If voters still run without their ZkCluster (--cascade=orphan), their
- * observers keep running too, and this returns false.
+ * Stops the observers of a ZkCluster that doesn't exist, because they can't serve clients without
+ * an ensemble. They start again when a ZkCluster with that name is created. If the voters are still
+ * running (after --cascade=orphan), the observers keep running too, and the result is false.
  */
 export async function stopOrphans(
   kube: KubeApi,
@@ -48,9 +51,11 @@ export async function stopOrphans(
 }
 
 /**
- * Kubernetes deletes pods together with their StatefulSet. If that was deleted before with
- * --cascade=orphan, pods remain that nothing would ever stop. If the ZkCluster was deleted with
- * --cascade=orphan as well, its other objects remain without an owner, and the pods keep running.
+ * Deletes member pods that have no owner. Kubernetes normally deletes pods with their StatefulSet,
+ * but if the StatefulSet was deleted earlier with --cascade=orphan, nothing would ever stop them.
+ *
+ * The pods keep running if the ZkCluster was also deleted with --cascade=orphan. In that case its
+ * ConfigMap still exists, without an owner.
  */
 async function removePods(kube: KubeApi, namespace: string, cluster: string): Promise<void> {
   const selector = `${Label.cluster}=${cluster},${Label.managedBy}=${FIELD_MANAGER}`

@@ -17,8 +17,8 @@ interface QueueOptions {
   /** Reconciliations per second, over all names. */
   readonly ratePerSecond: number
   /**
-   * Concurrent reconciliations. With a slow API server, more of them would only slow each other
-   * down and act on older data.
+   * The maximum number of concurrent reconciliations. If the API server is slow, more of them would
+   * only slow each other down and act on older data.
    */
   readonly workersMax: number
   readonly work: (name: string) => Promise<Result>
@@ -26,12 +26,12 @@ interface QueueOptions {
 
 export interface Result {
   /**
-   * When to reconcile again if no event comes. If it is undefined, only an event triggers that. A
-   * failed name follows the back-off instead.
+   * When to reconcile again if no event comes. If undefined, the name waits for an event. After a
+   * failure, the back-off applies instead.
    */
   readonly againMs: number | undefined
   readonly failed: boolean
-  /** True if nothing is left to do. Until an event comes, other names then go first. */
+  /** True if nothing is left to do. The name then has a lower priority until an event comes. */
   readonly isSettled?: boolean
 }
 
@@ -43,7 +43,7 @@ export class Queue {
   readonly #settled = new Set<string>()
   #isTurnOfSettled = false
   readonly #later = new Map<string, { readonly atMs: number; readonly alarm: Alarm }>()
-  /** Names in progress, and the end of their work. */
+  /** The names that are being reconciled, each with a promise that resolves when its work ends. */
   readonly #busy = new Map<string, Promise<void>>()
   readonly #again = new Set<string>()
   readonly #failures = new Map<string, number>()
@@ -153,8 +153,8 @@ export class Queue {
   }
 
   /**
-   * Returns the back-off, which doubles with every consecutive failure. Up to half as much again is
-   * added at random, to spread the names.
+   * Returns the back-off, which doubles with every consecutive failure. Up to 50 % is added at
+   * random, so that the names don't all retry at once.
    */
   #backOff(name: string): number {
     const { backOffMs: firstMs, backOffMaxMs: maxMs, random } = this.#options

@@ -39,7 +39,7 @@ export interface Controller extends StatusWriter {
   readonly refreshed: Map<string, number>
   /** Called when a cluster no longer exists and no worker handles it. */
   readonly onGone?: (namespace: string, cluster: string) => void
-  /** Called with every status, also if it is not written. */
+  /** Called with every computed status, even if it isn't written. */
   readonly onStatus?: (namespace: string, cluster: string, status: ZkClusterStatus) => void
   /** Called with every plan, its conditions and the error of its step, if any. */
   readonly onPlan?: (
@@ -50,13 +50,13 @@ export interface Controller extends StatusWriter {
   ) => void
 }
 
-/** How often all objects are applied again, which limits how long an edit of them can last. */
+/** How often all objects are applied again. A manual edit of them lasts at most this long. */
 const REFRESH_MS = 600_000
 
 /**
- * The pause before a cluster is checked again: very short after a change, and two seconds while
- * waiting. It is long for a cluster that is settled or needs an administrator, which may stay so
- * for weeks.
+ * The pause before a cluster is checked again: after a change, while waiting, and at rest. A
+ * cluster is at rest if it is settled or needs an administrator. That can last for weeks, so this
+ * pause is long.
  */
 const AGAIN_MS = { change: 100, wait: 2000, rest: 20_000 } as const
 
@@ -68,7 +68,8 @@ export async function reconcile(
   const { ports, settings, clock } = controller
   const beganMs = clock.monotonicMs()
   const seen = await observe({ ...ports, clock }, namespace, name).catch(async (error: unknown) => {
-    // Missing permissions do not fix themselves, and users do not read the operator's log.
+    // Report this in the status, because missing permissions don't fix themselves and users don't
+    // read the operator's log.
     if (hasReason(error, ...REFUSALS)) {
       const what = `the operator cannot observe the cluster: ${error.message}`
       await reportUnobservable(ports.kube, namespace, name, error, what, clock.wallMs()).catch(
@@ -89,7 +90,7 @@ export async function reconcile(
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
   const observed = await observeSameNamed(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
-  // After a refusal, applying everything would only be refused again.
+  // Skip the refresh if a step was refused, because applying everything would be refused too.
   const isIdle = !isChange(decided.step) && failure === undefined
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) failure = await refresh(controller, observed, decided)
@@ -106,8 +107,8 @@ export async function reconcile(
   let hasNewLimits = false
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
-    // Close connections only if the status has recorded the round. Otherwise the number of rounds
-    // would have no limit.
+    // Close client connections only after the status has recorded this round of rebalancing. The
+    // status counts the rounds, so unrecorded rounds could go on without limit.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
       hasNewLimits = status.room !== observed.cluster.status.room
       await shedClients(
@@ -159,13 +160,17 @@ async function writeAllStatuses(
 interface Outcome {
   readonly decided: Plan
   readonly failure: StepFailure | undefined
-  /** Whether the last step failed. A refused step that was skipped causes no back-off. */
+  /**
+   * True if the last step failed. A refused step that was skipped doesn't count, so it causes no
+   * back-off.
+   */
   readonly failed: boolean
 }
 
 /**
- * Plans and carries out a step. It skips refused steps where possible, because a voter that lost
- * its disk must not wait until a user corrects the port of a Service.
+ * Plans a step and carries it out. If Kubernetes refuses the step, it is skipped where possible and
+ * the next one is tried. Otherwise an invalid Service port, for example, would hold up the repair
+ * of a voter that has lost its disk.
  */
 async function decideAndAct(
   controller: Controller,
@@ -216,9 +221,9 @@ function isAtRest({ step }: Plan): boolean {
 }
 
 /**
- * The maximum age of observations on which the operator restarts a member. A drain may have evicted
- * another voter since, and the pod's uid does not show that. Timeouts of unreachable members take
- * up to nine seconds of it.
+ * The maximum age of an observation on which the operator may base a member's restart. A node drain
+ * may have evicted another voter in the meantime, which the check of the restarted pod's uid
+ * wouldn't notice. Waiting for unreachable members can take up to nine of these seconds.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
@@ -260,11 +265,12 @@ async function tryToAct(
 }
 
 /**
- * Applies everything again, to undo edits of fields that the operator owns. No other code
- * compares those fields, and the API server writes nothing if nothing has changed. This also runs
- * while the operator waits for a member, since an edited template may be why the member does not
- * start. An object that is refused now was once accepted: the status reports it, and every
- * reconciliation retries.
+ * Periodically applies all objects again, to undo edits of fields that the operator owns. No other
+ * code compares those fields, and the API server writes nothing if nothing has changed.
+ *
+ * This also runs while the operator is waiting for a member, because an edited template may be the
+ * reason why the member doesn't start. If Kubernetes now refuses an object that it once accepted,
+ * the status reports that, and every reconciliation tries again.
  */
 async function refresh(
   controller: Controller,

@@ -1,4 +1,7 @@
-/** Retries for pods that Kubernetes refused to create: a quota may have been raised since. */
+/**
+ * Makes Kubernetes try again to create pods that it refused, for example because a quota may have
+ * been raised since.
+ */
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { refusedPod } from '../plan/world.ts'
@@ -11,8 +14,8 @@ import type { Observed, ObservedStatefulSet } from '../ports/observed.ts'
 export const POD_RETRY_MS = 5000
 
 /**
- * Touches StatefulSets, which makes their controller retry at once. Returns false if no set needs
- * that.
+ * Changes an annotation on each StatefulSet with refused pods, which makes its controller retry at
+ * once. Returns false if there is no such StatefulSet.
  */
 export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promise<boolean> {
   const { meta, spec } = observed.cluster
@@ -27,8 +30,8 @@ export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promi
 }
 
 /**
- * Whether a missing pod may have been refused. Kubernetes stops reporting repeated refusals, so an
- * earlier one is enough.
+ * Whether a missing pod may have been refused. Kubernetes stops reporting repeated refusals, so it
+ * is enough that the set had a refusal earlier and still lacks a pod.
  */
 function mayBeRefused(observed: Observed, set: ObservedStatefulSet): boolean {
   if (refusedPod(observed, set) !== undefined) return true

@@ -28,15 +28,16 @@ export interface StatusWriter {
   readonly ports: { readonly kube: KubeApi }
   readonly clock: Clock
   /**
-   * When zxids, lags and connections were last written, by cluster. A restart costs
-   * one extra write.
+   * When zxids, lags and connections were last written, by cluster. This is lost when the operator
+   * restarts, which only costs one extra write.
    */
   readonly figures: Map<string, number>
 }
 
 /**
- * Zxids, lags and connections change with every client write. If nothing else has changed, the
- * status may show values of this age, plus one reconciliation.
+ * How often the status is written if only zxids, lags and connection counts have changed, which
+ * happens with every client write. The status may show values of this age, plus the time between
+ * two reconciliations.
  */
 const FIGURES_MS = 60_000
 
@@ -65,7 +66,8 @@ export async function writeStatuses(
   for (const { pool } of decided.desired.pools) {
     await writePoolStatus(kube, pool.resource, poolStatus(observed, decided, pool), hasChanged)
   }
-  // Last, so that it does not report success when another status is refused.
+  // Write the cluster's status last, so that it doesn't report success if a pool's status is
+  // refused.
   if (hasChanged(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
     const events = [
@@ -80,8 +82,8 @@ export async function writeStatuses(
 }
 
 /**
- * Reports that the cluster cannot be observed, for the reason `what`. Earlier findings
- * may be outdated.
+ * Reports in the status that the cluster can't be observed, with `what` as the message. The other
+ * conditions are kept, although they may be outdated.
  */
 export async function reportUnobservable(
   kube: KubeApi,
@@ -183,9 +185,10 @@ async function announce(
 }
 
 /**
- * Builds the status for exactly the ZkCluster that was observed. A user may have replaced it since,
- * and with `initialized: true` from the earlier one, no member of the new ensemble would ever
- * start. The API server ignores a uid in a status, but not the version.
+ * Builds a status update that applies only to the ZkCluster that was observed. A user may have
+ * recreated the ZkCluster since. If the new one got `initialized: true` from its predecessor, none
+ * of its members would ever start. The update carries the resource version, because the API server
+ * ignores a uid in a status update.
  */
 function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
   const { name, namespace, resourceVersion } = meta

@@ -12,8 +12,8 @@ function termOf(selector: Labels): Json {
 }
 
 /**
- * The affinity of a pod. The user's own pod anti-affinity replaces our preference, but never our
- * requirement.
+ * The affinity of a pod. If the user gives a pod anti-affinity, it replaces our preferred rule. Our
+ * required rule is always added.
  */
 export function affinityOf(
   { separateNodes, affinity }: Placement,

@@ -11,7 +11,10 @@ import type { DesiredInput, Facts } from './settings.ts'
 export const LOGINS_VOLUME = 'zkcluster-logins'
 const MOUNT = '/etc/zkcluster/logins'
 
-/** Keys of the Secret: the JAAS files of members, and of the archiver, which needs no clients. */
+/**
+ * The keys of the Secret. One holds the members' JAAS file, and the other the archiver's, which
+ * needs no logins of clients.
+ */
 export const LoginsKey = { members: 'jaas.conf', archiver: 'archiver-jaas.conf' } as const
 
 export const LOGINS_FLAG: string = `-Djava.security.auth.login.config=${MOUNT}/jaas.conf`
@@ -37,8 +40,8 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
     'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
     letAnySaslUserDoX: anySaslUser(spec),
     enforceQuota: spec.config['enforceQuota'] ?? 'true',
-    // Unlike sessionRequireClientSASLAuth, this admits the operator. The scheme digest would admit
-    // any name with any password.
+    // Unlike sessionRequireClientSASLAuth, these keys still let the operator in as the super user.
+    // The scheme `digest` isn't listed, because it would accept any name with any password.
     ...(spec.auth?.required === true && {
       'enforce.auth.enabled': 'true',
       'enforce.auth.schemes': 'sasl,super',
@@ -51,8 +54,9 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
 }
 
 /**
- * The keys that the archiver needs too. Leaving FIPS mode would also begin to compare certificates
- * with host names, which they may lack: `keepsTls` prevents that.
+ * The zoo.cfg keys for passwords, which the archiver needs too. They turn off FIPS mode, which
+ * would also make members check host names in each other's certificates. The certificates may lack
+ * those names, so `keepsTls` keeps that check off.
  */
 export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   return {
@@ -71,7 +75,7 @@ export function authFlags(facts: Facts): string {
   return hasPasswords(facts) ? ` ${LOGINS_FLAG}` : ''
 }
 
-/** The mount that has this key of the Secret as its JAAS file. */
+/** Mounts this key of the logins Secret as the pod's JAAS file. */
 export function loginsMount(
   { cluster }: DesiredInput,
   key: string,
@@ -90,7 +94,10 @@ export function authMounts({ facts }: DesiredInput): readonly Part[] {
   return hasPasswords(facts) ? [{ name: LOGINS_VOLUME, mountPath: MOUNT, readOnly: true }] : []
 }
 
-/** A section of a JAAS file. No text may have a line break or `${`, which JAAS would expand. */
+/**
+ * A section of a JAAS file. Names and values must not contain a line break, or `${`, which JAAS
+ * would expand.
+ */
 export function jaasSection(name: string, options: readonly (readonly [string, string])[]): string {
   const quoted = (text: string): string => `"${text.replaceAll(/["\\]/g, '\\$&')}"`
   const word = (text: string): string => (/^\w+$/.test(text) ? text : quoted(text))

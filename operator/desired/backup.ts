@@ -1,6 +1,6 @@
 /**
- * The archiver of spec.backup, and the Job of spec.restore. Only these pods get access to the
- * store.
+ * Builds the archiver for `spec.backup`, and the Job for `spec.restore`. Only their pods get access
+ * to the backup store.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -111,15 +111,15 @@ function accessTo(place: BackupDestination): Access {
 }
 
 /**
- * The variable that names the archive's owner. It omits the uid, so that the same manifest still
- * owns its archive after the Kubernetes cluster was lost. It isn't a command-line option, which an
- * older image would refuse.
+ * The variable that names the cluster which owns the archive. It omits the uid, so that the same
+ * manifest still owns its archive after the Kubernetes cluster has been lost and rebuilt. It is a
+ * variable because an older image would reject an unknown command-line option.
  */
 function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
   return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
 }
 
-/** A pod that runs `zk` with the image, the user and the nodes of the members. */
+/** Builds a pod that runs `zk`, with the same image, user and choice of nodes as the members. */
 function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part, more: Part): Part {
   const { meta, spec } = input.cluster
   const { nodeSelector, tolerations, affinity } = spec.placement
@@ -176,8 +176,8 @@ const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint =
 }))
 
 /**
- * The archiver's zoo.cfg. It connects to the leader like a member, so it must follow each stage of
- * a security change.
+ * The archiver's zoo.cfg. The archiver connects to the leader like a member, so it must follow each
+ * stage of a change of TLS or SASL between members.
  */
 function archiverCfg(
   { cluster: { spec }, facts: { auth = 'clients' } }: DesiredInput,
@@ -211,8 +211,9 @@ function kerberosMountsOf(setup: KerberosSetup | undefined): readonly Mount[] {
 }
 
 /**
- * The archiver needs a voter's memory for a copy of the tree, but it serves no clients. With a
- * voter's CPU request, it wouldn't fit on three small nodes.
+ * The archiver's default resources. It needs as much memory as a voter, because it holds a copy of
+ * the tree. It serves no clients, so it requests less CPU. With a voter's CPU request, it wouldn't
+ * fit next to the voters on three small nodes.
  */
 function archiverResources(ofVoters: Part): Part {
   const requests = objectAt(ofVoters, 'requests')
@@ -251,7 +252,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
   const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
-  // When TLS is required, only the headless Service leads to the super user's plaintext port.
+  // The super user may use the plaintext port even when clients must use TLS, but only the headless
+  // Service exposes that port then.
   const service = clientPorts(spec).includes('client') ? names.client : names.headless
   const container = {
     name: 'archiver',
@@ -265,7 +267,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       location,
       `${Path.config}/zoo.cfg`,
     ],
-    // With ZK_ARCHIVE, `kubectl exec` can run `zk blame` and `zk undo` there.
+    // ZK_ARCHIVE lets users run `zk blame` and `zk undo` in this pod with `kubectl exec`.
     env: [
       ...env,
       ...kerberosVariables(kerberos),
@@ -285,8 +287,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     },
   }
   const selector = backupSelector(meta.name, 'archiver')
-  // The leader compares a certificate with the DNS name of the peer. The headless Service gives
-  // such a name only to pods with the label of the cluster.
+  // With TLS, the leader checks the archiver's certificate against its DNS name. The headless
+  // Service provides such a name, but only for pods that have the cluster's label.
   const [named, asMember]: readonly [Part, Labels] =
     tls === undefined
       ? [{}, {}]
@@ -318,7 +320,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   ]
 }
 
-/** Whether the restore names one state, instead of whichever is the newest. */
+/** Whether the restore asks for a specific point in time or copy, rather than the newest data. */
 export function isFixed({ at, before, timeline, snapshot }: Restore): boolean {
   return [at, before, timeline, snapshot].some(each => each !== undefined)
 }
@@ -337,7 +339,8 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   if (restore === undefined || source === undefined) return undefined
   const { location, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
-  // The first ensemble of a manifest that restores from its own archive finds nothing there.
+  // A cluster that restores from its own backup destination finds nothing there when it is created
+  // for the first time.
   const mayBeEmpty = !isFixed(restore) && restore.source === undefined
   const args = [
     'restore',

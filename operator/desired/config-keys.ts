@@ -24,7 +24,10 @@ function isRead(name: string): boolean {
   return key !== undefined && key.source !== 'jvm'
 }
 
-/** Whether members behave the same with both files. Lines without an effect do not count. */
+/**
+ * Whether members behave the same with both versions of zoo.cfg. Lines that have no effect are
+ * ignored.
+ */
 export function isSameConfig(a: string, b: string): boolean {
   return effectOf(a) === effectOf(b)
 }
@@ -34,8 +37,8 @@ function effectOf(zooCfg: string): string {
 }
 
 /**
- * Whether the operator's own part of both files is the same: ports, TLS, and all else that the pod
- * annotations describe.
+ * Whether two versions of zoo.cfg agree in the keys that the operator sets: ports, TLS, and
+ * everything else that the pod annotations describe.
  */
 export function isSameFrame(a: string, b: string): boolean {
   return linesOf(a, isOfOperator) === linesOf(b, isOfOperator)
@@ -62,9 +65,9 @@ function isForJava(variable: unknown): boolean {
 }
 
 /**
- * Why members would refuse to start with this zoo.cfg. Undefined if they would start, or if that
- * is unknown: another image may accept more keys, and JVM flags in the environment are part of
- * the configuration.
+ * Returns why members would refuse to start with this zoo.cfg, or undefined if they would start.
+ * The result is also undefined if we can't tell, because a custom image may accept more keys, or
+ * JVM flags in the environment may add to the configuration.
  */
 export function startupProblem(
   zooCfg: string,

@@ -13,8 +13,9 @@ import { hotSettings, zooCfg } from './zoo-cfg.ts'
 
 /**
  * The ConfigMap with zoo.cfg. A changed configuration is a new object, so running members never see
- * half of a change. The old object stays if only lines differ that members do not read. It also
- * stays if members would refuse the new text: the first member to restart would not come back.
+ * half of a change. The current ConfigMap is kept if the only differences are lines that members
+ * ignore. It is also kept if members would reject the new file, because the first member to restart
+ * wouldn't come back.
  */
 export function configMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input
@@ -31,9 +32,10 @@ export function configMap(input: DesiredInput): Manifest {
 }
 
 /**
- * What a member reads when it starts (node/io/process/pod.ts): the ensemble's members, whether it
- * may start with an empty disk, and whether its disk is outdated, restored from a snapshot or
- * inherited. Members re-read the settings while they run.
+ * The ConfigMap that a member reads when it starts (node/io/process/pod.ts). It lists the
+ * ensemble's members, and says whether a member may start with an empty disk. It also says which
+ * disks are outdated, restored from a snapshot, or inherited from before this ZkCluster. Members
+ * re-read its `settings` entry while they run.
  */
 export function ensembleMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input
@@ -63,8 +65,9 @@ function linesOf(texts: ReadonlyMap<number, string>): string {
 }
 
 /**
- * Tells clients where the ensemble is, under the variable names that common images use, so that
- * `envFrom` is enough. ZOOKEEPER_SERVERS lists the voters themselves.
+ * The ConfigMap that tells clients where the ensemble is. Its keys are the variable names that
+ * common images use, so a client only needs `envFrom`. ZOOKEEPER_SERVERS lists the voters
+ * themselves.
  */
 export function discoveryMap(input: DesiredInput): Manifest {
   const { meta, spec } = input.cluster
@@ -90,7 +93,7 @@ export function discoveryMap(input: DesiredInput): Manifest {
   })
 }
 
-/** The hash that members report once they run these settings. */
+/** The hash that members report once they have loaded the cluster's reloadable settings. */
 export function settingsHash(input: Pick<DesiredInput, 'cluster'>): string {
   return textHash(hotSettings(input.cluster.spec))
 }

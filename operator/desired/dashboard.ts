@@ -14,8 +14,8 @@ const MOUNT = '/etc/zkcluster/dashboard'
 const SERVICE_PORT = 80
 
 /**
- * The zoo.cfg keys of the dashboard. There are none without `spec.dashboard`, so that `spec.config`
- * can configure one itself.
+ * The zoo.cfg keys of the dashboard. Without `spec.dashboard` there are none, so that users can
+ * configure the dashboard themselves in `spec.config`.
  */
 export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<string, string>> {
   if (dashboard === undefined) return {}
@@ -28,8 +28,8 @@ export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<s
 }
 
 /**
- * The volume with the password. It is optional, so without the Secret, members still serve clients
- * and the dashboard refuses every login.
+ * The volume with the dashboard's password. It is optional, so if the Secret is missing, members
+ * still serve clients and the dashboard rejects every login.
  */
 export function dashboardVolumes({ dashboard }: ZkClusterSpec): readonly Part[] {
   if (dashboard === undefined) return []

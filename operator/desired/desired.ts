@@ -31,20 +31,20 @@ export interface DesiredPool {
 
 export interface Desired {
   readonly input: DesiredInput
-  /** Objects that members need to start, in this order. */
+  /** The objects that members need in order to start, in the order in which they are applied. */
   readonly foundation: readonly Manifest[]
   /**
    * Disruption budget, network policy and the dashboard's Service. They exist before the first
    * member starts, but running members do not need them.
    */
   readonly extras: readonly Manifest[]
-  /** Objects that wait until the ensemble exists. */
+  /** Objects that are created only once the ensemble exists. */
   readonly later: readonly Manifest[]
   readonly extraServices: readonly Manifest[]
   /** The archiver's objects, which also wait until the ensemble exists. */
   readonly archiver: readonly Manifest[]
   readonly restore: DesiredRestore | undefined
-  /** Extras that an earlier spec may have asked for and the present one does not. */
+  /** The optional objects that the current spec doesn't ask for, but an earlier spec may have. */
   readonly unwanted: readonly Omit<ObjectKey, 'namespace'>[]
   readonly voterSet: (replicas: number, sizes?: ReadonlyMap<string, string>) => Manifest
   /** Builds the Service of a single member. Undefined if the spec asks for none. */
@@ -71,7 +71,8 @@ export function desire(input: DesiredInput): Desired {
     input,
     foundation: [...ownAccount(input), headlessService(input), config, ensembleMap(input)],
     extras: extras.flatMap(({ object }) => object ?? []),
-    // Clients get access only when the creation can no longer start over.
+    // Clients get access only once the ensemble exists. Until then, the operator may discard it and
+    // start again.
     later: [
       clientService(input),
       adoptedServices(input),
@@ -96,8 +97,8 @@ export function desire(input: DesiredInput): Desired {
 }
 
 /**
- * The cluster's own ServiceAccount. There is none if the spec names an existing one, which may have
- * the same name.
+ * The cluster's own ServiceAccount. None is created if the spec names an existing account, because
+ * that account may have the same name as ours.
  */
 function ownAccount(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
@@ -124,7 +125,8 @@ function withLast(
 }
 
 /**
- * The ZkObservers that `spec.observers` is short for. Without `replicas`, an autoscaler owns them.
+ * Builds the ZkObservers for the shorthand `spec.observers`. If that omits `replicas`, an
+ * autoscaler owns the field.
  */
 function shortFormPool(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster

@@ -10,7 +10,8 @@ import { presentVoters } from './zoo-cfg.ts'
 /**
  * The voters' budget. A drain may evict one voter at a time. A single voter gets no budget, since
  * it would block every drain. While an ensemble shrinks to one voter, the budget stays until only
- * that voter is left. IfHealthyBudget protects the remaining members of a broken quorum.
+ * that voter is left. If the quorum is lost, no voter is ready, and IfHealthyBudget keeps a drain
+ * from evicting the remaining ones.
  */
 export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
@@ -36,10 +37,11 @@ export function allowedAway(maxUnavailable: string, observers: number): number {
 export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
-    // A number, because Kubernetes rounds percentages up and the operator's restarts round down.
-    // Observers without room would otherwise use up the budget, and block every drain and rollout.
+    // Use a number, because Kubernetes would round a percentage up, whereas the operator rounds
+    // down for its own restarts. Observers that are waiting for room are added, because they would
+    // otherwise use up the budget and block every drain and rollout.
     maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
-    // Observers hold no data that other members lack.
+    // Unhealthy observers may always be evicted, because they hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',
     selector: { matchLabels: poolSelector(spec.cluster, meta.name) },
   }

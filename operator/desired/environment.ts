@@ -31,7 +31,8 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const isEphemeral = spec.storage.ephemeral || !pod.isVoter
   const given = spec.pod.env ?? []
   const merged = given.filter(needsMerging)
-  // The operator cannot see the flags of `envFrom`. They must count, and its own must win.
+  // The operator can't see which flags `envFrom` sets. Those flags must still apply, but the
+  // operator's must win, so the operator's go into the variable that members read last.
   const hasUnseen = spec.pod.envFrom !== undefined && !given.some(({ name }) => name === LAST_FLAGS)
   const variable = hasUnseen ? LAST_FLAGS : FLAGS[0]
   const hasServerFlags = merged.some(({ name }) => name === variable)
@@ -53,14 +54,15 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   ]
 }
 
-/** The digest of the operator's password. Without it, members reject the operator. */
+/** The flag with the digest of the operator's password. Without it, members reject the operator. */
 function ownFlags(cluster: string): Part {
   return { valueFrom: { secretKeyRef: { name: names.secret(cluster), key: 'server-jvmflags' } } }
 }
 
 /**
- * Whether a variable's flags would replace the operator's, or may hold another digest. Plain
- * JVMFLAGS without a digest stay unchanged: a different template would restart members.
+ * Whether the operator must merge its own flags into a user's variable, because the variable would
+ * replace them or may set another super user digest. A literal JVMFLAGS without a digest is left
+ * alone, because changing the template would restart the members.
  */
 function needsMerging({ name, value }: Part): boolean {
   if (name === FLAGS[0]) return true

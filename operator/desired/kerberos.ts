@@ -1,12 +1,13 @@
 /**
- * The Kerberos part of pods and of their configuration. The pod's annotations hold krb5.conf and
- * the JAAS file, so a template keeps them for the rounds of restarts after the spec has lost them.
+ * The Kerberos part of pods and of their configuration. krb5.conf and the JAAS file are stored in
+ * the pod's annotations. Turning Kerberos off takes several rounds of restarts, and this way the
+ * template still has both files after the user has removed them from the spec.
  */
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import type { Labels, Part } from '../api/manifest.ts'
 import { Annotation } from './labels.ts'
 
-/** The volume of the Secret. */
+/** The name of the volume that mounts the Secret with the keytab. */
 export const KEYTAB_VOLUME = 'kerberos'
 export const KEYTAB_KEY = 'keytab'
 const KEYTAB_MOUNT = '/etc/zkcluster/kerberos'

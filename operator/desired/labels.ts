@@ -10,13 +10,15 @@ export const Label = {
   cluster: 'zkcluster.dev/cluster',
   role: 'zkcluster.dev/role',
   pool: 'zkcluster.dev/pool',
-  /** Client pods with this label pass the NetworkPolicy. Their owners set it. */
+  /** Client pods with this label pass the NetworkPolicy. Users put it on their own pods. */
   client: 'zkcluster.dev/client',
   /** Marks the pods that receive clients from the cluster's Service. */
   serves: 'zkcluster.dev/serves',
   /** Marks the pods of the archiver and of a restore. The value is the name of their cluster. */
   backupOf: 'zkcluster.dev/backup-of',
-  /** Marks the Secret of a ZkUser and the ConfigMap of a ZkNode. The value is that kind. */
+  /**
+   * Marks the Secret of a ZkUser and the ConfigMap of a ZkNode. The value is `ZkUser` or `ZkNode`.
+   */
   application: 'zkcluster.dev/made-for',
   managedBy: 'app.kubernetes.io/managed-by',
 } as const
@@ -40,7 +42,8 @@ export const Annotation = {
   /** On a claim: the size for which a pod was restarted, and the uid of that pod. */
   restartedFor: 'zkcluster.dev/restarted-for',
   /**
-   * Marks a claim whose voter moves to new claims as long as the spec names one of these classes.
+   * Marks a claim whose voter is being moved to new claims. The value lists the target
+   * StorageClasses, and the move continues as long as the spec names one of them.
    */
   movesTo: 'zkcluster.dev/moves-to',
   /** On a claim: the keys of its annotations that come from `storage.annotations`. */
@@ -58,12 +61,13 @@ export const Annotation = {
   /** On a pod: uid of the Secret from which its member got the operator's password digest. */
   credentials: 'zkcluster.dev/credentials',
   /**
-   * On a pod, its member's stage of switching to TLS between members. Without it, they use
-   * plaintext.
+   * On a pod: how far its member has got in the switch to TLS between members. A pod without this
+   * annotation uses plaintext.
    */
   memberTls: 'zkcluster.dev/member-tls',
   /**
-   * On a pod, whether TLS clients need a certificate. Without it, there is no TLS port for clients.
+   * On a pod: whether TLS clients need a certificate. A pod without this annotation has no TLS port
+   * for clients.
    */
   clientTls: 'zkcluster.dev/client-tls',
   /** Set to `false` on a pod whose clients must use TLS. */
@@ -72,15 +76,18 @@ export const Annotation = {
   krb5Conf: 'zkcluster.dev/krb5-conf',
   /** On a pod with Kerberos: its JAAS file. */
   jaas: 'zkcluster.dev/jaas-conf',
-  /** On a pod: its stage on the way to Kerberos between members, and their principal. */
+  /**
+   * On a pod: how far it has got in the switch to Kerberos between members, and the members'
+   * principal.
+   */
   memberKerberos: 'zkcluster.dev/member-kerberos',
   /** On a pod with `spec.auth`, its stage of switching to passwords. */
   auth: 'zkcluster.dev/auth',
-  /** On the Secret of `spec.auth`: hash of the value whose passwords and ACLs were last in force. */
+  /** On the logins Secret: a hash of the last `spec.auth` whose passwords and ACLs took effect. */
   authApplied: 'zkcluster.dev/auth-applied',
-  /** On the same Secret: why the present value cannot be applied. */
+  /** On the logins Secret: why the current `spec.auth` can't be applied. */
   authProblem: 'zkcluster.dev/auth-trouble',
-  /** Set to `true` on the same Secret if the operator may have closed the root. */
+  /** On the logins Secret: `true` if the operator may have restricted the ACL of the root znode. */
   rootClosed: 'zkcluster.dev/root-closed',
   /** On the Secret of a ZkUser or of a CA: the `rotatedAt` for which its content was generated. */
   rotatedAt: 'zkcluster.dev/rotated-at',
@@ -95,7 +102,10 @@ export const Annotation = {
   disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
   /** On a StatefulSet of observers: id of its first member. */
   firstId: 'zkcluster.dev/first-id',
-  /** On a ZkCluster: the annotation that `kubectl rollout restart` writes on other kinds. */
+  /**
+   * On a ZkCluster: requests a restart. It is the annotation that `kubectl rollout restart` writes
+   * on other kinds.
+   */
   restartedAt: 'kubectl.kubernetes.io/restartedAt',
 } as const
 
@@ -142,8 +152,9 @@ export function commonLabels(cluster: string): Labels {
 }
 
 /**
- * The labels of `spec.labels`, except for keys that the operator uses. Their absence matters too:
- * `guardPods` protects the CA by a missing label, and Argo CD prunes claims with an instance label.
+ * The labels of `spec.labels`, except for keys that the operator uses. Users must not add those
+ * keys even to objects that lack them. `guardPods` protects the CA's Secret only because it lacks a
+ * label, and Argo CD prunes claims that have an instance label.
  */
 export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Labels {
   const own = commonLabels('')
@@ -162,8 +173,8 @@ export function givenLabelsRecord(labels: Labels): Labels {
 export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
 
 /**
- * All members, except observers of dedicated pools. The label of the cluster isn't enough, because
- * the archiver has it too when members use TLS.
+ * Selects all members, except observers of dedicated pools. The label of the cluster isn't enough,
+ * because the archiver has it too when members use TLS.
  */
 export function servingSelector(cluster: string): Labels {
   return { ...clusterSelector(cluster), ...SERVES_ALL }

@@ -1,6 +1,6 @@
 /**
- * Names of all objects of a cluster. They must not change: a new name would orphan the
- * existing object.
+ * Names of all objects of a cluster. They must never change, because the operator would lose track
+ * of the object with the old name.
  */
 
 import { type PORTS, VOTER_ID_OFFSET } from '../../lib/kubernetes/zk-cluster.ts'
@@ -11,8 +11,8 @@ import type { DesiredInput } from './settings.ts'
 export const FIELD_MANAGER = 'zkcluster-operator'
 
 /**
- * The field manager that holds the fields that the operator has given up, until another client
- * writes them.
+ * The field manager that preserves fields which the operator no longer manages, until another
+ * client writes them.
  */
 export const KEEPING_MANAGER = 'zkcluster-operator-kept'
 
@@ -28,7 +28,7 @@ export const names: {
   readonly logins: (cluster: string) => string
   /** The Secret with the CA that the operator creates for TLS between members. */
   readonly managedCa: (cluster: string) => string
-  /** The Secret with the members' certificate from that CA. */
+  /** The Secret with the members' certificate, which the operator's CA issues. */
   readonly managedTls: (cluster: string) => string
   readonly claim: (volume: VolumeName, pod: string) => string
   /** The ConfigMap that tells clients where the ensemble is. */

@@ -16,8 +16,8 @@ const OPERATOR_LABELS: Labels = {
 }
 
 /**
- * The port of Istio's tunnel. In its ambient mode all connections between pods of the mesh arrive
- * on one port, and the kubelet's probes come from two fixed addresses:
+ * The port of Istio's tunnel. In Istio's ambient mode, all connections between pods of the mesh
+ * arrive on this port, and the kubelet's probes come from two fixed addresses:
  * https://istio.io/latest/docs/ambient/usage/networkpolicy
  */
 const TUNNEL_PORT = 15008
@@ -52,7 +52,8 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   }
   const ports = clientPorts(spec).map(name => tcp(PORTS[name]))
   const isForSuperUser = !clientPorts(spec).includes('client')
-  // Users run `zk undo` in the archiver's pod, which has the credentials of the store.
+  // The archiver may connect as a client, because users run `zk undo` in its pod, which has the
+  // credentials of the backup store.
   const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
   const clientRule =
     clients === 'Any' ? { ports } : { from: [...own, labelled, ...clientsFrom], ports }

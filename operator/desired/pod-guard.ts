@@ -1,6 +1,7 @@
 /**
- * What an operator with ZKCLUSTER_GUARDS_PODS refuses to put into pods. Users who may edit
- * ZkClusters may lack the permission to create pods. Pod Security of Kubernetes covers the rest.
+ * Checks pods for an operator that runs with ZKCLUSTER_GUARDS_PODS. Users who may edit ZkClusters
+ * may not be allowed to create pods, so they must not gain privileges through the pods that the
+ * operator creates. Kubernetes' Pod Security covers what isn't checked here.
  */
 import type { Json } from '../api/crd.ts'
 import { isObject } from '../api/defaults.ts'
@@ -67,7 +68,7 @@ function rootUserViolation(what: string, context: JsonObject): string | undefine
     : `${what} has no runAsNonRoot: true, and may run as root`
 }
 
-/** The pod without its claims, and their names. */
+/** Returns the pod without its PersistentVolumeClaim volumes, and the names of those claims. */
 export function withoutClaims(pod: JsonObject): readonly [JsonObject, readonly string[]] {
   const claimOf = (volume: JsonObject): string | undefined =>
     textAt(volume, 'persistentVolumeClaim', 'claimName')

@@ -53,7 +53,8 @@ export function podTemplate(pod: PodInput): Part {
           [Annotation.clientTls]: clientTls?.clientAuth,
           [Annotation.plaintext]: clientTls?.plaintext === false ? 'false' : undefined,
           [Annotation.restartAsked]: restartAsked,
-          // Without this, the pods of a recreated set would look outdated.
+          // Keep this annotation, or the pods would look outdated after their StatefulSet is
+          // recreated.
           [Annotation.restartedAt]: pod.input.facts.restartedAt.get(pod.set),
         }),
       },
@@ -81,8 +82,8 @@ export function podLabels(spec: ZkClusterSpec): Labels {
 const USERS: readonly string[] = ['runAsUser', 'runAsGroup', 'fsGroup']
 
 /**
- * The pod's security context, in which null removes a default. User ids are left out if Kubernetes
- * assigns them, as on OpenShift.
+ * The pod's security context. A null in the spec removes the default value. User ids are left out
+ * if Kubernetes assigns them, as on OpenShift.
  */
 export function securityContext({ cluster, settings }: DesiredInput): Part {
   const defaults: Part = POD_SECURITY
@@ -136,7 +137,7 @@ function container(pod: PodInput): Part {
   }
 }
 
-/** Names of the ports that members listen on, in the order in which they are written. */
+/** The names of the ports that members listen on, in the order in which manifests list them. */
 export function portsOf(spec: ZkClusterSpec): readonly PortName[] {
   return [
     'client',
@@ -181,7 +182,10 @@ function volumes(pod: PodInput): readonly Part[] {
   ]
 }
 
-/** Spreads the members of a group over nodes and zones. Other pods do not matter. */
+/**
+ * Spreads the members of a group over nodes and zones. Pods outside the group aren't taken into
+ * account.
+ */
 function scheduling({ input, set, placement, selector }: PodInput): Part {
   const isPostponed = input.facts.postponedSeparations?.has(set) === true
   return defined({

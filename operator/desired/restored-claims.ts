@@ -13,9 +13,9 @@ interface RestoredClaim {
 }
 
 /**
- * A claim of the first voter, under the name that the StatefulSet expects. It has no owner,
- * and only the labels that StatefulSet claims have. With `app.kubernetes.io/instance`, Argo CD
- * would consider an ownerless claim its own and prune it.
+ * Builds a claim for the first voter, with the name that the StatefulSet expects. Like the claims
+ * that a StatefulSet creates, it has no owner and only few labels. If it had the label
+ * `app.kubernetes.io/instance`, Argo CD would consider the ownerless claim its own and prune it.
  */
 function firstClaim(
   { cluster }: DesiredInput,

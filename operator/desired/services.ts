@@ -54,7 +54,7 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   const all = { client: servicePorts(spec, undefined), 'admin-server': [port('admin')] }
   return Object.entries(all).flatMap(([suffix, ports]) => {
     const name = `${meta.name}-${suffix}`
-    // Pravega's operator couldn't create a Service with such a name either.
+    // Skip a name that is too long. Pravega's operator couldn't have created that Service either.
     if (name.length > SERVICE_NAME_MAX) return []
     return manifest(input, KINDS.service, name, { spec: { selector, ports } })
   })
@@ -82,10 +82,10 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 }
 
 /**
- * The Service of a pool. A pool that may scale to zero would leave the clients of its Service
- * without a member, so that Service leads to the same members as the cluster's. It does so at every
- * size of the pool: a selector that changed with the size would have to reach all nodes before the
- * last observer drains.
+ * The Service of a pool. If the pool may scale to zero, its clients could be left without a member,
+ * so the Service selects the same members as the cluster's Service. It does so whatever the pool's
+ * current size. If the selector changed with the size, the change would have to reach all nodes
+ * before the last observer is drained.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
@@ -147,7 +147,10 @@ export function observerServices(input: DesiredInput, pool: Pool): ServiceOf | u
   return services && memberServices(input, services, names.pool(meta.name), pool.firstId, owner)
 }
 
-/** Builds the Services of single members, which send no clients to a member that isn't ready. */
+/**
+ * Returns a builder for the Service of a single member. Such a Service sends no clients to its
+ * member while that isn't ready.
+ */
 function memberServices(
   input: DesiredInput,
   { type, firstNodePort, ...service }: MemberServices,
@@ -178,7 +181,10 @@ function memberServices(
   }
 }
 
-/** The ports of a Service. `nodePort` applies to the first port, and Kubernetes picks the other. */
+/**
+ * The ports of a Service. `nodePort` applies to the first port, and Kubernetes picks the node port
+ * of the second.
+ */
 function servicePorts(spec: ZkClusterSpec, nodePort: number | undefined): readonly Part[] {
   const [first, ...others] = clientPorts(spec).map(port)
   return [{ ...first, ...defined({ nodePort }) }, ...others]

@@ -28,7 +28,10 @@ export interface Facts {
    * the ensemble has been created.
    */
   readonly firstStartUntil: number | undefined
-  /** Server lines for the first start of a member, before it has its own configuration. */
+  /**
+   * The `server.N` lines that a member uses for its first start, before it has its own
+   * configuration.
+   */
   readonly startList: string
   /**
    * The uid of the Secret from which members get the digest of the operator's password. If it
@@ -39,9 +42,12 @@ export interface Facts {
   readonly heldImage: string | undefined
   /** TLS between members, or undefined if they use plaintext. */
   readonly memberTls: MemberTls | undefined
-  /** Absent if members don't use Kerberos. */
+  /** The members' Kerberos settings. Absent if they don't use Kerberos. */
   readonly kerberos?: KerberosSetup | undefined
-  /** Absent if members run without `spec.auth`. */
+  /**
+   * How far the members have got in the switch to passwords. Absent if they run without
+   * `spec.auth`.
+   */
   readonly auth?: AuthStage | undefined
   /** When a restart of the whole cluster was last requested. */
   readonly restartAsked: string | undefined
@@ -49,11 +55,17 @@ export interface Facts {
   readonly zooCfg: string | undefined
   /** When `kubectl rollout restart` was last requested, by StatefulSet. */
   readonly restartedAt: ReadonlyMap<string, string>
-  /** Ids whose kept disks are older than their removal, and the version that removed them. */
+  /**
+   * The voters that must wipe their disks, because the data dates from before they were removed
+   * from the ensemble. Maps each id to the configuration version that removed the voter.
+   */
   readonly wipes: ReadonlyMap<number, string>
-  /** Ids whose disks were restored from a snapshot, and the uid of that ZkCluster. */
+  /**
+   * The voters whose disks were restored from a snapshot. Maps each id to the uid of the ZkCluster
+   * that restored the disk.
+   */
   readonly restored: ReadonlyMap<number, string>
-  /** Ids whose disks existed before this ZkCluster, and the uids of their claims. */
+  /** The voters whose disks existed before this ZkCluster. Maps each id to the uid of its claim. */
   readonly inherited: ReadonlyMap<number, string>
   /**
    * The claim settings of each volume, taken from the voters' StatefulSet, where they can't change.
@@ -62,7 +74,9 @@ export interface Facts {
   readonly claimSettings?: ReadonlyMap<string, ClaimSettings> | undefined
   /** True if spec.stopped is set and no member has a pod. */
   readonly isStopped?: boolean
-  /** True if the archiver must not run for now, because a voter needs its room. */
+  /**
+   * True if the archiver must not run for now, because a voter needs the resources that it uses.
+   */
   readonly isArchiverDisplaced?: boolean
   /** The StatefulSets whose pods don't get the anti-affinity of `separateNodes` yet. */
   readonly postponedSeparations?: ReadonlySet<string>

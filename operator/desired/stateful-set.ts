@@ -18,9 +18,9 @@ const MANAGEMENT = {
 } as const
 
 /**
- * The voters' StatefulSet. The planner sets `replicas` rather than the spec, because members join
- * and leave one at a time. `sizes` are those of the existing volume templates, which cannot change
- * in place.
+ * The voters' StatefulSet. `replicas` comes from the planner instead of the spec, because members
+ * join and leave one at a time. `sizes` are those of the existing volume templates, which cannot
+ * change in place.
  */
 export function voterSet(
   input: DesiredInput,
@@ -50,7 +50,8 @@ export function voterSet(
   }
   const templates = claimed.map(volume => claimTemplate(spec, volume, selector))
   return statefulSet(pod, replicas, {
-    // The planner also decides about the claims of removed voters.
+    // Claims are retained on a scale-down, because the planner decides what happens to the claims
+    // of removed voters.
     persistentVolumeClaimRetentionPolicy: {
       whenDeleted: spec.storage.whenDeleted,
       whenScaled: 'Retain',

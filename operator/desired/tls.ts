@@ -50,7 +50,8 @@ export function tlsMountPath(volume: TlsVolumeName): string {
 }
 
 /**
- * Makes the plaintext port accept TLS too. Without a key store, members refuse to start with it.
+ * The key that makes the plaintext port accept TLS too. Members refuse to start if it is on and
+ * they have no key store.
  */
 const BOTH_ON_ONE_PORT = 'client.portUnification'
 

@@ -1,4 +1,7 @@
-/** The members' configuration: zoo.cfg, which needs a restart, and settings that do not. */
+/**
+ * The members' configuration: zoo.cfg, whose changes need a restart, and the settings that members
+ * reload while they run.
+ */
 
 import { DEFAULT_TIMES, PORTS, VOTER_ID_OFFSET } from '../../lib/kubernetes/zk-cluster.ts'
 import { parseMembership, printDynamicFile, votersOf } from '../../lib/wire/config-string.ts'
@@ -24,8 +27,8 @@ export const Path = {
   /** The immutable ConfigMap. */
   config: '/etc/zkcluster/config',
   /**
-   * The ConfigMap that changes. It holds the start list, the permission for a first start, wipes
-   * and settings.
+   * The mutable ConfigMap. It holds the initial list of servers, the permission to start with an
+   * empty disk, the disks to wipe, and the reloadable settings.
    */
   ensemble: '/etc/zkcluster/ensemble',
 } as const
@@ -52,7 +55,7 @@ const BASE: Readonly<Record<string, string>> = {
  */
 const PLAIN_NAME = /^[-\w.]+$/
 
-/** Builds zoo.cfg without the server lines, which each member adds itself. */
+/** Builds zoo.cfg without the `server.N` lines, which each member adds itself. */
 export function zooCfg(
   spec: ZkClusterSpec,
   memberTls: MemberTls | undefined,
@@ -105,7 +108,7 @@ export function hotSettings(spec: ZkClusterSpec): string {
   return `${WORDS_KEY}=${words.join(',')}\nlogLevel=${spec.logLevel}\n`
 }
 
-/** The server line of a member. */
+/** The `server.N` line of a member. */
 export function serverLine(id: number, host: string, role: 'participant' | 'observer'): string {
   return `server.${id}=${host}:${PORTS.quorum}:${PORTS.election}:${role};${PORTS.client}`
 }
@@ -117,7 +120,7 @@ export function presentVoters({ startList }: Pick<Facts, 'startList'>): readonly
     .sort((a, b) => a - b)
 }
 
-/** The start list of a new ensemble, in the format that members print. */
+/** The initial list of servers for a new ensemble, in the format that members print. */
 export function firstStartList(
   set: string,
   voters: number,

@@ -26,8 +26,9 @@ export async function readOldCredentials(
     if (name === undefined) continue
     const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
     if (secret === undefined) return { secretProblem: `Secret ${name} does not exist` }
-    // Require the guard labels, because the operator sends the Secret's content to servers that the
-    // author of the ZkCluster chooses.
+    // Require the guard labels. The operator sends the Secret's content to servers that the
+    // ZkCluster's author chooses, so that author could otherwise obtain any Secret of the
+    // namespace.
     const labels = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
     if (labels) return { secretProblem: `Secret ${name} lacks ${labels}, which guardPods needs` }
     const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))

@@ -1,4 +1,4 @@
-/** What the objects of a cluster need during a migration. */
+/** The additions to a cluster's Kubernetes objects that a migration needs. */
 
 import type { Member } from '../../lib/wire/config-string.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
@@ -11,10 +11,10 @@ import { memberDomain, names, voterId } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { presentVoters, zooCfg } from '../desired/zoo-cfg.ts'
 
-/** The key of the record in the ConfigMap of the ensemble. */
+/** The key under which the migration's record is stored in the ensemble's ConfigMap. */
 export const RECORD_KEY = 'migration'
 
-/** Whether a member is not in a pod of this cluster. */
+/** Whether a member runs outside the pods of this cluster. */
 export function isOldMember({ name, namespace }: ObjectMeta, { addresses }: Member): boolean {
   const domain = `.${names.headless(name)}.${namespace}.svc.`
   return !addresses.some(({ host }) => host.includes(domain))
@@ -30,7 +30,10 @@ export function migrationData(input: DesiredInput): Readonly<Record<string, stri
   return { migrating: `${memberDomain(input)}\n`, [RECORD_KEY]: canonical(migration) }
 }
 
-/** Ids of the members that clients should know: the voters, or all that will vote. */
+/**
+ * The ids of the members that clients should connect to. These are the current voters or, during a
+ * migration, all new members that will become voters.
+ */
 export function ownMembers({ cluster, facts }: DesiredInput): readonly number[] {
   if (facts.migration === undefined) return presentVoters(facts)
   return Array.from({ length: cluster.spec.voters }, (_, ordinal) => voterId(cluster, ordinal))
@@ -59,20 +62,23 @@ function peerAt(host: string): readonly Part[] {
 }
 
 /**
- * The share of the data memory that the tree should use at most. Watches get a sixteenth, and an
- * alert fires at 80 % of the rest.
+ * The largest share of a member's data memory that the tree should use. A sixteenth is reserved for
+ * watches, and an alert fires at 80 % of the rest.
  */
 const TREE_SHARE: number = (15 / 16) * 0.8
 const STEP_MIB = 64
 const LEAST_MIB = 256
 
-/** The memory limit for a tree of this size, as a quantity. */
+/** Recommends a memory limit for a tree of this size, as a Kubernetes quantity. */
 export function memoryFor(treeBytes: number): string {
   const steps = Math.ceil(limitFor(treeBytes / TREE_SHARE) / 2 ** 20 / STEP_MIB)
   return `${Math.max(LEAST_MIB, steps * STEP_MIB)}Mi`
 }
 
-/** Keys of zoo.cfg and system properties of the new members, except those for their links. */
+/**
+ * The zoo.cfg keys and system properties of the new members, except for those that secure the
+ * connections between members.
+ */
 export function memberSettings(spec: ZkClusterSpec): ReadonlyMap<string, string> {
   const flags = (spec.pod.env ?? []).flatMap(({ value }) =>
     typeof value === 'string' ? [...value.matchAll(/-D(?:zookeeper\.)?([^=\s]+)=(\S*)/g)] : [],

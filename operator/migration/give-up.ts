@@ -13,7 +13,8 @@ import { deletePolicy, kubectl, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**
- * The value is reset with an empty string, because with `--reuse-values` Helm would ignore a null.
+ * The Helm values that undo our change of `zooServers`. An empty string resets it, because Helm
+ * would ignore a null with `--reuse-values`.
  */
 const FORMER_VALUES = { zooServers: '' }
 

@@ -1,4 +1,4 @@
-/** What the user has to do next in a migration, with the command for this cluster. */
+/** Works out what the user has to do next in a migration, and builds the command for it. */
 
 import { ACCEPTABLE, type ObstacleName } from '../../client/migration/obstacles.ts'
 import { defined } from '../../lib/base/defined.ts'
@@ -34,7 +34,7 @@ interface Situation {
   readonly migration: ObservedMigration
   readonly input: DesiredInput
   readonly obstacles: readonly ObstacleStatus[]
-  /** What the operator does in this pass. */
+  /** The step that the operator takes in this reconciliation. */
   readonly step: Step
 }
 
@@ -48,7 +48,8 @@ export function nextStep(now: Situation): NextStep | undefined {
   if (wanted === undefined) return undefined
   const old = typeof migration.workload === 'string' ? undefined : migration.workload
   const reached = reachedStage(observed, migration)
-  // Without an old leader, the new members may have the only copy of the data.
+  // Suggest giving up only while an old member leads. Otherwise the new members, which the user
+  // would delete, may have the only copy of the data.
   const givesUp =
     wanted === 'Check' && reached === 'Shadow' && servingLeader(observed)?.old !== undefined
   const urgent =
@@ -70,7 +71,10 @@ export function nextStep(now: Situation): NextStep | undefined {
   return stageStep(now, old)
 }
 
-/** The next step from the stage that has been reached, when nothing is more urgent. */
+/**
+ * Returns the usual next step for the stage that has been reached. It applies when nothing is more
+ * urgent.
+ */
 function stageStep(now: Situation, old: OldWorkload | undefined): NextStep | undefined {
   const { observed, migration, obstacles } = now
   const wanted = observed.cluster.spec.migrateFrom?.stage
@@ -108,7 +112,10 @@ function switchText({ spec }: ZkCluster): string {
   return `Move the votes to the new members.${first} To give up instead, set the stage to Check.`
 }
 
-/** Tells the user to wait for a pod that has just restarted, which isn't a lost member. */
+/**
+ * Tells the user to wait if an old member is down and an old pod has just restarted, because that
+ * member isn't lost.
+ */
 function awaitRestart(now: Situation, { pods }: OldWorkload): NextStep | undefined {
   const { nowMs } = now.observed
   const young = pods.find(
@@ -136,7 +143,7 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
 
 /**
  * Explains an obstacle. It offers no command for accepting it, because that needs the user's
- * judgement. `MemberDown` has its own explanation.
+ * judgement. The text of `MemberDown` already explains how to accept it.
  */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
@@ -147,8 +154,8 @@ function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
 }
 
 function setStage({ observed, step }: Situation, stage: string, description: string): NextStep {
-  // Any other problem of the cluster takes precedence over obstacles, which only block their own
-  // stage.
+  // If the cluster has a problem, report that instead of suggesting the next stage. Obstacles don't
+  // count here, because each blocks only its own stage.
   if (step.step === 'refused' && step.reason !== 'MigrationBlocked') {
     return { description: `First solve this problem: ${step.message}.` }
   }
@@ -161,7 +168,10 @@ function awaitNewMembers(observed: Observed): NextStep | undefined {
   return { description: 'Wait until the new members are ready.' }
 }
 
-/** Changes the template of the old members, then restarts them. */
+/**
+ * Returns the next step of preparing the old members: first changing their pod template, then
+ * restarting them.
+ */
 function prepareOld(now: Situation, old: OldWorkload): NextStep | undefined {
   const restart = (): NextStep | undefined =>
     restartNext(now, old, (_member, pod) => pod.needsRestart, 'so that it gets the new settings')
@@ -207,9 +217,9 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
 }
 
 /**
- * Returns a variable in which the super user can be set. It must be one that the release doesn't
- * set, because Helm would refuse or undo the change. Returns undefined if a super user may already
- * exist, even through a Secret, because it must never be replaced.
+ * Returns an environment variable in which a super user can be configured. The Helm release must
+ * not set that variable, because Helm would then refuse or undo our change. An existing super user
+ * must never be replaced, so the result is undefined if one may exist, even in a Secret.
  */
 function superUserVariable({ variables }: OldWorkload): string | undefined {
   const mayExist =
@@ -250,8 +260,8 @@ function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
 }
 
 /**
- * Returns the next old pod to restart. Pods restart one at a time with the leader last, and only
- * once Java knows the addresses of all others.
+ * Returns the step that restarts the next old pod. Pods restart one at a time, with the leader
+ * last. A restart waits until Java's cached addresses of the other pods are up to date.
  */
 function restartNext(
   { observed, migration }: Situation,

@@ -67,8 +67,9 @@ interface Objects {
 }
 
 /**
- * Sets the first voter id from the existing objects, not from the spec. The ids chosen in a
- * migration are permanent, even for a cluster that is created again over its claims.
+ * Sets the id of the first voter from the existing objects, unless the spec gives one. The ids that
+ * a migration has chosen are permanent, even if the ZkCluster is deleted and recreated with the
+ * same claims.
  */
 export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   if (cluster.firstId !== undefined) return cluster
@@ -94,7 +95,10 @@ function hasEnsemble({ cluster, sets, claims }: Observed): boolean {
   return cluster.status.initialized === true || isKept || set?.controllerUid === cluster.meta.uid
 }
 
-/** Adds the migration, if the cluster is in one. The old leader's configuration then counts too. */
+/**
+ * Adds the state of the migration to the observation, if the cluster is migrating. The old members
+ * then also count when the leader and the committed configuration are determined.
+ */
 export async function withMigration(
   ports: Ports,
   observed: Observed,
@@ -108,7 +112,8 @@ export async function withMigration(
   const isNew = stored === undefined && !hasEnsemble(observed)
   const recorded = stored && membershipIn(stored.members ?? observed.startList)
   const known = isNew ? undefined : knownMembership(observed, recorded)
-  // Without a record, old members show that the ZkCluster was created again in the middle.
+  // If there is no record but the configuration has old members, the ZkCluster was recreated in the
+  // middle of a migration, which must continue.
   const isOver = known === undefined ? stored === undefined : !known.members.some(isOld)
   if (!isNew && isOver) return observed
   const isUntouched = known === undefined || votersOf(known).every(isOld)
@@ -155,8 +160,8 @@ export async function withMigration(
 }
 
 /**
- * Returns the old ensemble to migrate from. Once members have started, they stay with that
- * ensemble, even if the spec names another.
+ * Returns the old ensemble to migrate from. Once the new members have started, its address comes
+ * from the stored record, even if the spec now names other servers.
  */
 function sourceOf(
   { spec: { migrateFrom } }: ZkCluster,
@@ -174,10 +179,12 @@ function knownMembership(
 ): Membership | undefined {
   const [newest] = observed.pods
     .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
-    // A member without a vote may follow a stray leader.
+    // Ignore configurations that the voters didn't agree to, because a non-voting member may be
+    // following a stray leader.
     .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
-  // Without reconfig in the old ensemble, a member only repeats the list that it started with.
+  // Version 0 proves nothing. If reconfig is disabled in the old ensemble, a new member just
+  // reports the list of servers that it started with.
   const proven = newest?.version === 0n ? undefined : newest
   return observed.committed ?? proven ?? recorded
 }

@@ -1,4 +1,7 @@
-/** The operator's interface to the old ensemble of a migration, and that ensemble's workload. */
+/**
+ * The operator's interface to the old ensemble of a migration, and the types that describe the
+ * Kubernetes objects which run it.
+ */
 
 import type { OldQuestions } from '../../client/migration/old-ensemble.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
@@ -25,7 +28,7 @@ export interface OldEnsembleApi {
   ): Promise<ReconfigOutcome>
 }
 
-/** How a step reaches an old member. */
+/** The address and settings with which a step connects to an old member. */
 export interface OldRef {
   readonly place: HostPort
   readonly source: MigrationSource
@@ -47,7 +50,10 @@ export interface OldWorkload {
   /** The container's environment in the pod template. A variable with `valueFrom` maps to ''. */
   readonly variables: ReadonlyMap<string, string>
   readonly hasScriptProbe: boolean
-  /** True if the chart's NetworkPolicy exists, but the one that the status suggests doesn't. */
+  /**
+   * True if the old chart's NetworkPolicy exists, but the additional policy that would admit the
+   * new members and the operator doesn't.
+   */
   readonly isIsolated: boolean
   readonly pods: readonly OldPod[]
   /** Services in the namespace of the ZkCluster that still lead clients to the old members. */
@@ -56,7 +62,7 @@ export interface OldWorkload {
 
 export interface OldPod {
   readonly name: string
-  /** When it was created or, if it is terminating, deleted. */
+  /** When the pod was created or, if it is terminating, when it was deleted. */
   readonly changedMs: number | undefined
   /** When the pod became ready, or undefined if it isn't ready. */
   readonly readySinceMs: number | undefined

@@ -1,6 +1,7 @@
 /**
- * The live migration (docs/migrate/live.md). The committed configuration shows how far it is,
- * and each step is one conditional reconfiguration. So the operator may crash at any time.
+ * The live migration (docs/migrate/live.md). The committed configuration shows how far the
+ * migration has come, and each step is a single conditional reconfiguration. So the operator can
+ * safely crash at any time.
  */
 
 import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-string.ts'
@@ -54,13 +55,17 @@ function blocked(observed: Observed, migration: ObservedMigration, stage: Stage)
   )
 }
 
-/** Holds back the creation of all objects until the new members can follow the old ensemble. */
+/**
+ * Prevents the cluster's objects from being created until the new members would be able to follow
+ * the old ensemble.
+ */
 export const beginMigration: Rule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
   const stage = cluster.spec.migrateFrom?.stage
-  // The manifest of a finished migration may be applied anywhere, and its servers may now lead to
-  // the cluster that has replaced them.
+  // A migration can't begin with these stages. The manifest of a finished migration may be applied
+  // again anywhere, and its `servers` may by now point to the cluster that replaced the old
+  // ensemble.
   if (stage === 'Switch' || stage === 'Finish') {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
     return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
@@ -77,8 +82,8 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
 }
 
 /**
- * Takes the next step of the migration. It runs before the rules that wait for all members, so that
- * a broken pod can't block the way back.
+ * Takes the next step of the migration. This rule runs before those that wait for all members, so
+ * that a broken pod can't block a rollback.
  */
 export const migrate: Rule = world => {
   const { observed, desired } = world
@@ -89,7 +94,8 @@ export const migrate: Rule = world => {
     const objects = [desired.voterSet(cluster.spec.voters, set.claimSizes)]
     return { step: 'apply', objects, message: 'starting members that follow without a vote' }
   }
-  // Without the field, a new voter that has lost its disk still gets its vote back.
+  // If `migrateFrom` was removed after all votes had moved, continue as in Switch, so that a new
+  // voter that has lost its disk still gets its vote back.
   const stage = cluster.spec.migrateFrom?.stage ?? (hasOldVoters(observed) ? undefined : 'Switch')
   if (migration.old.secretProblem !== undefined && hasOldVoters(observed)) {
     return blocked(observed, migration, 'Shadow')
@@ -101,8 +107,8 @@ export const migrate: Rule = world => {
 }
 
 /**
- * Whether every old member of the configuration was asked. A member that has only just joined
- * wasn't.
+ * Whether the observation covers every old member in the committed configuration. It misses a
+ * member that has only just joined.
  */
 function isComplete({ committed, cluster }: Observed, { members }: ObservedMigration): boolean {
   const old = committed?.members.filter(member => isOldMember(cluster.meta, member))
@@ -110,8 +116,8 @@ function isComplete({ committed, cluster }: Observed, { members }: ObservedMigra
 }
 
 /**
- * Moves the votes to the new members. All of them get their votes first, so the ensemble never has
- * fewer voters than before.
+ * Moves the votes to the new members. All new members become voters before the old ones lose their
+ * votes, so the ensemble never has fewer voters than at the start.
  */
 function forward(world: World, migration: ObservedMigration, stage: Stage): Step | undefined {
   const { observed } = world
@@ -128,12 +134,14 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
     const leaving = members.map(({ id }) => id)
     return reconfig(open, { leaving }, `Finish: removing ${listed(members.map(old => old.name))}`)
   }
-  // An old member closes its connections when its role changes. Clients need the others meanwhile.
+  // An old member closes its client connections when its role changes. Those clients need the other
+  // old members, so wait until all of them serve.
   const away = members.find(old => !old.isReady && !gone.has(old.id))
   if (away !== undefined)
     return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
-  // An observer gets a vote only if the serving voters form a quorum in the new configuration too.
+  // Remove a dead voter first, because an observer can only get a vote if the serving voters also
+  // form a quorum in the new configuration.
   const dead = voting.find(({ id }) => gone.has(id))
   if (joiner !== undefined && dead === undefined) {
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
@@ -168,7 +176,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   const wanted = migration.members.filter(
     ({ id }) => migration.record.oldVoters.includes(id) && !gone.has(id),
   )
-  // Without an old voter, the new members are all that the ensemble has.
+  // If no old voter is left, the ensemble can't do without the new members.
   if (wanted.length === 0)
     return refused('MigrationBlocked', 'no old voter serves for the way back')
   const next = wanted.find(({ id }) => !isCommittedVoter(observed, id))
@@ -176,8 +184,8 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
       return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
-    // An observer acknowledges nothing, so the present voters must form a quorum in the new
-    // configuration too.
+    // The member that gets its vote back is still an observer, and can't acknowledge the change. So
+    // the voters that are up must form a quorum in the new configuration without it.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
     if (2 * present > open.voters.length + 1 || broken.length === 0) {
       return withRole(observed, open, next, 'participant', `the way back: ${next.name} votes again`)
@@ -190,8 +198,9 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
 }
 
 /**
- * Keeps the leader while a successor may have just changed its address. Apache's members would keep
- * calling the former address for `initLimit` ticks, and serve no client meanwhile.
+ * Delays a change of leader while a possible successor may have just changed its IP address.
+ * Apache's members would keep connecting to the former address for `initLimit` ticks, and serve no
+ * clients meanwhile.
  */
 function awaitAddresses(
   observed: Observed,
@@ -210,8 +219,8 @@ function awaitAddresses(
 }
 
 /**
- * Unmarks the claims after a rollback, so that a new ZkCluster over them doesn't mistake them for
- * an ensemble.
+ * After a rollback, removes the annotation that says that the claims hold data. Otherwise a new
+ * ZkCluster that uses these claims would mistake them for an existing ensemble.
  */
 function unmark(observed: Observed): Step | undefined {
   const claims = observed.claims.filter(claim => claim.initialized !== undefined)
@@ -224,8 +233,8 @@ function unmark(observed: Observed): Step | undefined {
 }
 
 /**
- * Returns a member's line with a new role. It adds the client address, which a reconfiguration
- * needs and the old line may lack.
+ * Returns the reconfiguration that gives an old member a new role. It adds a client address to the
+ * member's `server.N` line, because a reconfiguration needs one and the old line may lack it.
  */
 function withRole(
   observed: Observed,
@@ -241,7 +250,7 @@ function withRole(
   return reconfig(open, { joining }, message)
 }
 
-/** Runs last, and says why no further step follows. */
+/** Reports why the migration takes no further step. It runs after the other migration rules. */
 export const reportMigration: Rule = ({ observed }) => {
   const { migration, cluster } = observed
   if (migration === undefined) return undefined
@@ -266,8 +275,8 @@ export const reportMigration: Rule = ({ observed }) => {
 }
 
 /**
- * Reports `migrateFrom` on an ensemble that already exists. Such an ensemble has its own history,
- * and can't join another one.
+ * Reports `migrateFrom` on an ensemble that already exists. Such an ensemble has its own
+ * transaction history, so it can't join another ensemble.
  */
 export const reportLateMigration: Rule = ({ observed: { migration, cluster } }) => {
   const stage = cluster.spec.migrateFrom?.stage

@@ -23,8 +23,9 @@ export function isAccepted({ cluster }: Observed, name: string): boolean {
 }
 
 /**
- * Returns the old members that don't serve and that the user has declared gone. An acceptance
- * without an id must not cover a second member that merely restarts.
+ * Returns the old members that aren't serving and that the user has declared gone. `MemberDown`
+ * without an id applies only if one old member is down, or all are. Otherwise it could also cover a
+ * second member that is merely restarting.
  */
 export function goneMembers(
   observed: Observed,
@@ -89,7 +90,7 @@ export function obstaclesOf(
   return all.filter(({ name }) => name === 'MemberDown' || !isAccepted(observed, name))
 }
 
-/** The old members that serve and have not shown that they reach this pod. */
+/** Returns the old members that are serving but haven't connected to this pod yet. */
 export function silentTowards(
   { answer }: ObservedPod,
   { members }: ObservedMigration,
@@ -98,8 +99,8 @@ export function silentTowards(
 }
 
 /**
- * How long old members get to call a new pod. A member asks to be called every ten seconds, and a
- * new name takes a moment to appear in DNS.
+ * How long old members get to connect to a new pod. The new member prompts them every ten seconds,
+ * and its name takes a moment to appear in DNS.
  */
 const CALLED_MS = 60_000
 
@@ -124,7 +125,8 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
     return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
   })
-  // A ZkCluster that is created again learns of its migration only from members that run.
+  // A recreated ZkCluster learns of its migration only from its running members, so those may have
+  // started without knowing about the migration.
   const unaware = pods.find(
     ({ id, answer }) => answer?.isServing && !answer.shadow && !isCommittedVoter(observed, id),
   )
@@ -175,8 +177,8 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
 }
 
 /**
- * Records whether the members' digests differ. Members forget a difference when they restart, so
- * the status keeps it.
+ * Reports whether the data digest of a new member has ever differed from the leader's. Members
+ * forget a mismatch when they restart, so the previous status counts too.
  */
 export function digestsOf(observed: Observed): NonNullable<MigrationStatus['digests']> {
   const before = observed.cluster.status.migration?.digests

@@ -23,7 +23,8 @@ export function staticServers(
   if (workload.layout !== 'bitnami') return undefined
   const voters = listedVoters(workload.variables.get('ZOO_SERVERS') ?? '')
   const old = voters.filter(id => members.some(member => member.id === id))
-  // In the middle of a rolling update, a pod may return with the former template.
+  // OnDelete is required because, in the middle of a rolling update, a pod may come back with the
+  // previous template.
   const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumOf(voters.length)
   if (isSafe) return undefined
   const { length } = record.oldVoters

@@ -1,4 +1,7 @@
-/** Finds the StatefulSet of the old members by their host names, and reads what surrounds it. */
+/**
+ * Finds the StatefulSet of the old members by their host names, and reads its pods, Services and
+ * NetworkPolicy.
+ */
 
 import type { OldServer } from '../../client/migration/old-ensemble.ts'
 import { defined } from '../../lib/base/defined.ts'
@@ -88,8 +91,9 @@ function hasScriptProbe(pod: unknown): boolean {
 }
 
 /**
- * The variables that a pod must have picked up. ZOO_SERVERS isn't among them, because a running pod
- * keeps its members in the file of its last reconfiguration.
+ * The variables for which an old pod must be restarted if they change. ZOO_SERVERS isn't one of
+ * them, because a running pod takes its list of members from the file that its last reconfiguration
+ * wrote.
  */
 const NEEDED_VARIABLES = [
   'ZOO_RECONFIG_ENABLED',
@@ -103,7 +107,7 @@ function readPod(pod: LiveObject, template: JsonObject): OldPod {
   const [own, wanted] = [serverVariables(pod), serverVariables(template)]
   const ready = conditionOf(pod, 'Ready')
   const isReady = ready?.['status'] === 'True' && pod.metadata.deletionTimestamp === undefined
-  // Admission webhooks may add to a variable.
+  // Check for a substring, because admission webhooks may add to a variable's value.
   const isLacking = (name: string): boolean =>
     !(own.get(name) ?? '').includes(wanted.get(name) ?? '')
   return {

@@ -1,6 +1,7 @@
 /**
- * The start over the claims of an Apache ensemble: spec.adoptFrom. The ZkCluster may be created
- * while the old ensemble still serves, so that mistakes are reported before it is stopped.
+ * Starts a cluster on the existing claims of an Apache ensemble (`spec.adoptFrom`). The ZkCluster
+ * may be created while the old ensemble still serves, so that mistakes are reported before the user
+ * stops the old ensemble.
  */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
@@ -18,8 +19,8 @@ import type { World } from './world.ts'
 import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
 
 /**
- * Whether an adoption is still ahead, because no member has started and no claim comes from a
- * ZkCluster. A restore needs no claims.
+ * Whether the cluster has yet to adopt its claims, which means that no member has started and no
+ * claim comes from a ZkCluster. A cluster that is being restored has no claims to adopt.
  */
 function isAboutToAdopt(observed: Observed): boolean {
   const { cluster, claims, startList } = observed
@@ -41,8 +42,8 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
 }
 
 /**
- * The old pods and claims to look for by name. Additional claims reveal that the ensemble was
- * larger.
+ * The old pods and claims to look for by name. This includes claims beyond `spec.voters`, which
+ * reveal that the old ensemble was larger.
  */
 export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
@@ -120,8 +121,8 @@ function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string |
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /**
- * Reports a wrong number of claims. The stale disk of a former server, or too few disks, could form
- * a quorum that lacks some writes.
+ * Reports claims beyond the number of voters. With the wrong set of disks, such as too few or the
+ * stale disk of a former server, members could form a quorum that lacks some writes.
  */
 function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec
@@ -163,8 +164,9 @@ function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
 }
 
 /**
- * Waits until the old ensemble has stopped. It is a wait rather than a refusal, so that it ends
- * soon after its cause. `needed` has the keys of all objects.
+ * Waits until the old ensemble has stopped. The step is a wait rather than a refusal, so that the
+ * operator checks often and continues soon after the old ensemble is gone. `needed` has the keys of
+ * all objects.
  */
 export function awaitOldEnsemble(
   observed: Observed,

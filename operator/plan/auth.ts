@@ -1,4 +1,7 @@
-/** Switches `spec.auth` on or off: for clients with one restart, between members with three. */
+/**
+ * Switches `spec.auth` on or off. That takes one round of restarts for the clients' passwords, and
+ * three for passwords between members.
+ */
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { contentHash } from '../api/manifest.ts'
 import { names } from '../desired/names.ts'
@@ -15,8 +18,8 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
 }
 
 /**
- * The stage of new pods. A pod doesn't start without the Secret, so the stage doesn't advance until
- * that exists.
+ * The `spec.auth` stage that new pods get. A pod can't start without the logins Secret, so the
+ * stage doesn't advance until the Secret exists.
  */
 export function authOf(observed: Observed): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec

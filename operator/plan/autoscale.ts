@@ -1,7 +1,8 @@
 /**
- * Decides when a pool grows or shrinks. `status.autoscaling` is the only state. A step is first
- * recorded there, and the next pass carries it out. That changes the generation of the pool, so the
- * step happens exactly once, even if the operator restarts in between.
+ * Decides when a pool grows or shrinks. `status.autoscaling` is the only state. A scaling step is
+ * first recorded there with the pool's generation, and the next reconciliation carries it out.
+ * Doing so changes the generation, so the step happens exactly once, even if the operator restarts
+ * in between.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -36,12 +37,15 @@ const MESSAGES = {
   ...OBSTACLES,
 } as const
 
-/** The reason stays `HighLoad` at first, because `AtMaximum` would warn of every short peak. */
+/**
+ * The message for a high load at the maximum size. The reason stays `HighLoad` at first, because
+ * `AtMaximum` would cause a warning for every short peak.
+ */
 const HIGH_LOAD_AT_MAXIMUM = 'The load is above the target, but the pool has reached maxReplicas.'
 
 /**
- * The wait after a step. Latency percentiles cover the last minute, so they only show its effect
- * after that.
+ * How long to wait after a scaling step before judging latency again. The percentiles cover the
+ * last minute, so they show the step's effect only after that time.
  */
 const LATENCY_WINDOW_SECONDS = 60
 const LOOK_MS = { stepDue: 100, high: 5000, onDemand: 10_000 } as const
@@ -54,8 +58,8 @@ interface Situation {
 }
 
 /**
- * The autoscaler's decision. Its timers restart unless the decision includes them, while the last
- * step and its baseline are always kept.
+ * The autoscaler's decision. The timers `highSince` and `lowSince` are reset unless the decision
+ * includes them. `lastStep` and `baseline` keep their values unless the decision sets them.
  */
 interface Decision extends Pick<AutoscalingStatus, 'highSince' | 'lowSince' | 'lastStep'> {
   readonly reason: keyof typeof MESSAGES
@@ -107,7 +111,7 @@ export function autoscalingStatus(
   }
 }
 
-/** The longest pause until the next pass that the pool's autoscaler can accept. */
+/** The longest time that the pool's autoscaler can wait for the next reconciliation. */
 export function nextLookMs(observed: Observed, pool: ZkObservers): number {
   const status = autoscalingStatus(observed, pool)
   if (status === undefined || status.reason === 'Inactive') return Number.POSITIVE_INFINITY
@@ -125,7 +129,8 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
     return { reason: 'Settling' }
   }
   const now = pool.spec.replicas
-  // A count of connections is exact, so it needs neither a delay nor a check of its effect.
+  // The number of connections is exact, so scaling for it needs neither a delay nor a later check
+  // that it helped.
   const counted = needs.find(need => need.target === 'connections')
   if (counted !== undefined && clamp(counted.replicas, limits) > now) {
     return step(situation, clamp(counted.replicas, limits), counted)
@@ -138,7 +143,8 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   if (areClientsMoving(situation)) return { reason: 'Settling' }
   if (largest.replicas > now) return grow(situation, largest)
   const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
-  // The last step cannot be judged before its observers serve, so its baseline has to stay.
+  // The effect of the last step can't be judged until its observers serve, so keep the baseline
+  // that it will be compared with.
   if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
@@ -185,7 +191,8 @@ function grow(situation: Situation, need: Need): Decision {
 
 function shrink(situation: Situation, need: Need): Decision {
   const { observed, pool, limits, group } = situation
-  // A silent member may be the busiest. Observers that wait for a node have no clients.
+  // Don't shrink unless all running members answer, because a silent one may be the busiest.
+  // Observers that are waiting for a node don't count, because they have no clients.
   const running = (isOnDemand(pool) ? group.pods : podsOf(group, pool)).filter(
     pod => pod.isVoter || pod.address !== undefined,
   )
@@ -199,7 +206,8 @@ function shrink(situation: Situation, need: Need): Decision {
 }
 
 function step({ observed, pool, group }: Situation, to: number, { why }: Need): Decision {
-  // Pools that follow the same load would all react to it. The first by name goes ahead.
+  // Pools that scale on the same load would all react to it at once, so only the first by name
+  // takes a step.
   const earlier = group.pools.slice(0, Math.max(0, group.pools.indexOf(pool))).filter(isOnDemand)
   const isStepping = (other: ZkObservers): boolean =>
     autoscalingStatus(observed, other)?.lastStep !== other.status.autoscaling?.lastStep

@@ -34,8 +34,8 @@ function own(
 }
 
 /**
- * A Job fills the data claim of the first voter, before any member or Service exists. The ensemble
- * then begins with that voter alone, as after the restore of a VolumeSnapshot.
+ * Restores a backup. A Job fills the data claim of the first voter, before any member or Service
+ * exists. The ensemble then begins with that voter alone, as after the restore of a VolumeSnapshot.
  */
 export const restoreBackup: Rule = ({ observed, desired }) => {
   const { cluster, claims, backups } = observed
@@ -51,7 +51,8 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
   if (old !== undefined) {
-    // Claims that were kept hold newer data than any backup, so they are used instead.
+    // Claims that an earlier cluster left behind hold newer data than any backup, so they are used
+    // instead of the backup.
     const isMeant =
       restore === undefined ||
       !isFixed(restore) ||
@@ -64,7 +65,8 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
       `claim ${old.name} holds the data of an earlier cluster: ${way}`,
     )
   }
-  // The cluster existed and lost all its disks. An administrator must decide.
+  // The cluster existed before and has lost all its disks. Don't restore automatically, because an
+  // administrator must decide what to do.
   if (cluster.status.initialized === true) return undefined
   const isOtherState = claim !== undefined && claim.restoredFrom !== wanted?.from
   if (
@@ -99,9 +101,10 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
 }
 
 /**
- * A sidecar of a service mesh keeps the Job's pod running, and with it the volume attached, which
- * the first voter may need on another node. The Job is the record of the restore until the
- * ensemble's ConfigMap and the status exist, so it is removed only then.
+ * Removes a finished restore Job whose pod is kept running by a service mesh's sidecar. That pod
+ * keeps the volume attached, and the first voter may need the volume on another node. The Job is
+ * the only record of the restore until the ensemble's ConfigMap and the status exist, so it isn't
+ * removed before that.
  */
 export const endLingeringRestore: Rule = ({ observed }) => {
   const { cluster, backups } = observed
@@ -125,9 +128,10 @@ function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined
 }
 
 /**
- * The archiver keeps its image until all voters are ready with the new one, so that backups
- * continue if that image doesn't start. Its other settings can't wait: it must follow each round of
- * a change of TLS or SASL. If the result is undefined, it gets the image of the voters' template.
+ * Returns the image that the archiver must keep for now, or undefined if it can use the voters' new
+ * image. It keeps its image until all voters are ready with the new one, so that backups continue
+ * if the new image doesn't start. Only the image is held back, because the archiver must follow
+ * each round of a change of TLS or SASL.
  */
 function provenImage({ observed, desired }: World): string | undefined {
   const set = voterSetOf(observed)
@@ -141,8 +145,8 @@ function provenImage({ observed, desired }: World): string | undefined {
 }
 
 /**
- * Starts the archiver once the ensemble exists, so that it never archives an attempt at creation
- * that starts over.
+ * Starts the archiver once the ensemble exists. Until then, the operator may discard the ensemble
+ * and start again, and such an attempt must not be archived.
  */
 export const archiver: Rule = world => {
   const { observed, desired } = world

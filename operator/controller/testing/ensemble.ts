@@ -1,7 +1,7 @@
 /**
  * A simplified model of an ensemble for tests: elections, syncs, writes and reconfigurations, on
- * disks that can be lost. It uses the real code that decides how a pod starts
- * (node/config/pod.ts). An elected leader that lacks acknowledged writes is a bug of the operator.
+ * disks that can be lost. It uses the real code that decides how a pod starts (node/config/pod.ts).
+ * If an elected leader lacks acknowledged writes, the model reports that as a bug in the operator.
  */
 
 import type { Random } from '../../../lib/base/ports.ts'
@@ -30,7 +30,7 @@ import type {
 import type { Certificate } from '../../ports/pki.ts'
 import { type Links, understand } from './links.ts'
 
-/** The content of a claim, or of the pod's own disk without one. */
+/** The content of a claim, or of the pod's own disk if the pod has no claim. */
 export interface Disk {
   myid: number | undefined
   hasData: boolean
@@ -39,9 +39,9 @@ export interface Disk {
   wipedAt: string | undefined
   restored: string | undefined
   firstStartOf: string | undefined
-  /** Epoch of the last recovery that it knows. */
+  /** The epoch of the last recovery that the disk knows of. */
   recovered?: number | undefined
-  /** It holds acknowledged writes that the other disks lack. */
+  /** True if the disk holds acknowledged writes that the other disks lack. */
   isDiverged?: boolean
   setAside?: readonly string[]
 }
@@ -78,14 +78,14 @@ export interface Process {
   readonly isPinned: boolean
   readonly isEphemeral: boolean
   readonly disk: Disk
-  /** Undefined: no size was given. */
+  /** Returns the size of the disk, or undefined if no size was given. */
   readonly diskBytes: () => number | undefined
   readonly mounted: () => Mounted
   readonly links: Links
   /** The operator's credentials that the member learnt when it started. */
   readonly operator: Credentials | undefined
   id: number
-  /** A member reads this only when it starts. */
+  /** Whether a migration was under way when the member started. Members don't re-read this. */
   isMigrating?: boolean
   state: 'waiting' | 'looking' | 'serving'
   connections: number
@@ -102,7 +102,10 @@ export class TestEnsemble implements EnsembleApi {
   readonly processes: Map<string, Process> = new Map<string, Process>()
   /** Newest write that was acknowledged to clients. */
   acknowledged: bigint = 0n
-  /** Whether clients reach the ensemble. What only its members know of may be given up. */
+  /**
+   * Whether clients can reach the ensemble. While they can't, writes don't count as acknowledged,
+   * and may be lost.
+   */
   isServed: () => boolean = () => true
   nowMs: number = 0
   leader: Process | undefined
@@ -116,19 +119,21 @@ export class TestEnsemble implements EnsembleApi {
   snapshotBytes: number = 2 ** 20
   /** Free space for transaction logs, if they have their own volume. */
   logFreeBytes: number | undefined = undefined
-  /** Whether the leader counts synchronised members without a vote. */
+  /** Whether the leader reports how many non-voting members are in sync. */
   countsJoiners: boolean = true
-  /** A configuration was proposed and is not committed. */
+  /** True if a configuration has been proposed but not committed. */
   isReconfiguring: boolean = false
-  /** Whether clients have access. Before that, the creation may start over. */
+  /**
+   * Whether clients have access. Until they do, the operator may start creating the ensemble anew.
+   */
   hasClients: boolean = false
   /** Whether members are cut off from each other. They still answer the operator. */
   isCut: boolean = false
   /** Pods whose members receive writes late. */
   slow: ReadonlySet<string> = new Set<string>()
-  /** Why members stay out of the ensemble, by pod. */
+  /** Why members refuse to join the ensemble, by pod name. */
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
-  /** What members hear of a second ensemble. */
+  /** What members report about a second ensemble. */
   heardSplit: string | undefined = undefined
   /** What members report during a migration. */
   shadow: MemberAnswer['shadow'] = undefined
@@ -139,9 +144,12 @@ export class TestEnsemble implements EnsembleApi {
   cutCount: number = 0
   /** The load that a member reports. */
   figures: (process: Process) => Partial<MemberAnswer> = () => ({})
-  /** Whether a client of the first pod can reconnect to the second. */
+  /** Whether a client of the pod `from` can reconnect to the pod `to`. */
   reaches: (from: string, to: string) => boolean = () => true
-  /** Members that serve beside the ensemble, with the configuration on their disks. One leads. */
+  /**
+   * The members that form a second ensemble, with the configuration on their disks. The first of
+   * them is its leader.
+   */
   #apart: readonly Process[] = []
   readonly #random: Random
 
@@ -216,7 +224,7 @@ export class TestEnsemble implements EnsembleApi {
     process.state = 'looking'
   }
 
-  /** A step of time: elections, syncs, one write. */
+  /** Advances the model by one step, which includes elections, syncs and one write. */
   tick(): void {
     for (const process of this.processes.values()) {
       if (process.state === 'waiting') this.#begin(process)
@@ -248,7 +256,10 @@ export class TestEnsemble implements EnsembleApi {
     return this.#running().filter(process => !this.#apart.includes(process))
   }
 
-  /** Clients would notice such a pair at the next election at the latest. */
+  /**
+   * Reports members whose TLS or SASL settings are incompatible. Clients would notice that at the
+   * next election at the latest.
+   */
   #checkLinks(): void {
     const alive = this.#alive()
     for (const one of alive) {
@@ -313,11 +324,14 @@ export class TestEnsemble implements EnsembleApi {
     best.disk.config = newest
     best.state = 'serving'
     this.#lead(best)
-    // It is the leader because a quorum follows it, so the followers are set at once.
+    // A member only becomes the leader once a quorum follows it, so set the followers at once.
     for (const voter of voters) if (voter !== best) this.#follow(voter)
   }
 
-  /** Members that hear of a recovery set aside what its member lacks. */
+  /**
+   * Tells all members about the last recovery. Each sets aside any data that the recovered member
+   * lacks.
+   */
   #spreadRecovery(): void {
     const [right] = this.#alive().toSorted(
       (a, b) => (b.disk.recovered ?? 0) - (a.disk.recovered ?? 0),
@@ -368,7 +382,7 @@ export class TestEnsemble implements EnsembleApi {
     }
   }
 
-  /** Reaches the leader and a random selection of members that includes a quorum. */
+  /** Sends one write to the leader and to a random selection of members that includes a quorum. */
   #write(): void {
     const leader = this.leader!
     const voters = votersOf(leader.disk.config!).length
@@ -392,7 +406,7 @@ export class TestEnsemble implements EnsembleApi {
     const process = this.#running().find(each => each.address === host)
     if (process === undefined) return Promise.resolve(undefined)
     const answer = this.#answer(process)
-    // Writes in flight to this member arrive while it is asked.
+    // Writes that were on their way to this member arrive right after it has answered.
     const { leader } = this
     const isSlow = this.slow.has(process.pod) || this.#apart.includes(process)
     if (leader !== undefined && process.state === 'serving' && !isSlow) {
@@ -440,7 +454,7 @@ export class TestEnsemble implements EnsembleApi {
     }
   }
 
-  /** The answer of the archiver; undefined: there is none. */
+  /** The archiver's answer, or undefined if it doesn't answer. */
   archiver: ArchiverStatus | undefined = undefined
 
   describeArchiver(): Promise<ArchiverStatus | undefined> {
@@ -479,7 +493,7 @@ export class TestEnsemble implements EnsembleApi {
     if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
     const { disk } = process
     this.recoveries.push(process.pod)
-    // As from the clock: zxids no longer fit into a number.
+    // A real recovery derives its epoch from the clock, so zxids no longer fit into a number.
     this.epoch += 31_000_000n
     const members = disk.config!.members.map(member => {
       if (voters === undefined) return member
@@ -487,7 +501,8 @@ export class TestEnsemble implements EnsembleApi {
     })
     disk.config = { ...disk.config!, members, version: this.epoch << 32n }
     Object.assign(disk, { recovered: Number(this.epoch), isDiverged: false })
-    // The administrator gives up what a member that does not serve lacks.
+    // By choosing a member that isn't serving in the ensemble, the administrator gives up the
+    // writes that it lacks.
     if (process.state !== 'serving' || this.#apart.includes(process)) this.acknowledged = disk.zxid
     this.#apart = []
     this.#loseLead()
@@ -563,7 +578,10 @@ export class TestEnsemble implements EnsembleApi {
     return process?.state === 'serving' && (process.unreadyUntilMs ?? 0) <= this.nowMs
   }
 
-  /** Each client reconnects at once, to a random member, as behind a Service. */
+  /**
+   * Closes client connections. Each client reconnects at once to a random member, as it would
+   * through a Service.
+   */
   shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
     const serving = this.#alive().filter(each => each.state === 'serving')
     const process = serving.find(each => each.address === host)
@@ -588,7 +606,7 @@ export class TestEnsemble implements EnsembleApi {
     return Promise.resolve(count)
   }
 
-  /** The voters that take part now, and the number of all voters. */
+  /** Returns the voters that are currently in sync, and the total number of voters. */
   margin(): { readonly synced: readonly string[]; readonly voters: number } | undefined {
     const { leader } = this
     if (leader === undefined) return undefined

@@ -1,6 +1,7 @@
 /**
  * A model of the API server, the StatefulSet controller and kubelets, for tests. It is simplified
- * on purpose: server-side apply knows one manager, and label selectors are equalities.
+ * on purpose: server-side apply supports only one field manager, and label selectors only test for
+ * equality.
  */
 import type { Random } from '../../../lib/base/ports.ts'
 import { errorOf, type KubeAnswer, KubeError } from '../../../lib/kubernetes/errors.ts'
@@ -25,7 +26,7 @@ const SEEN_LATE: ReadonlySet<string> = new Set(['Pod', 'StatefulSet', 'Persisten
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 
-/** An object as the model changes it. */
+/** An object in the form in which the model can modify it. */
 export interface Mutable extends Omit<LiveObject, 'metadata'> {
   apiVersion: string
   kind: string
@@ -42,21 +43,29 @@ export class TestKube implements KubeApi {
   onCall: (when: 'before' | 'after', what: string) => void = () => {}
   /** Called before a pod is removed. */
   onRemovePod: (pod: Mutable) => void = () => {}
-  /** Why a pod with this name is refused, for example by a quota; undefined: it is allowed. */
+  /**
+   * Returns why a pod with this name is refused, for example by a quota, or undefined to allow it.
+   */
   refusePod: (name: string) => string | undefined = () => undefined
-  /** The same for a quota that counts the pod's resources (nodes.ts). */
+  /** Like `refusePod`, for a quota that counts the pod's resources (nodes.ts). */
   checkQuota: (name: string, template: JsonObject) => string | undefined = () => undefined
   listQuotas: () => readonly LiveObject[] = () => []
-  /** Kubernetes drops most events about an object that has had many. */
+  /**
+   * If true, no events are recorded. Kubernetes drops most events about an object that has had
+   * many.
+   */
   dropsEvents: boolean = false
-  /** Why applying an object is refused, by `Kind/name`; undefined: it is allowed. */
+  /** Returns why the object `Kind/name` can't be applied, or undefined to allow it. */
   refuseObject: (what: string) => string | undefined = () => undefined
-  /** The answer to every eviction; undefined: the budgets decide. */
+  /** The answer to every eviction. If undefined, the PodDisruptionBudgets decide. */
   evictionError: KubeAnswer | undefined = undefined
   readonly volumes: TestVolumes = new TestVolumes()
   /** Lists of pods and sets may lack this many of the latest changes. */
   staleness: number = 0
-  /** One in this many writes loses a conflict with another client; 0: none does. */
+  /**
+   * One in this many writes fails with a conflict, as if another client had been faster. With 0,
+   * none does.
+   */
   conflictOdds: number = 0
   nowMs: number = 1_795_000_000_000
   readonly #random: Random
@@ -65,7 +74,7 @@ export class TestKube implements KubeApi {
   readonly #told: LiveObject[] = []
   /** Retries of pod creation, by uid of the set. */
   readonly #tries = new Map<string, { of: string; pauseMs: number; nextMs: number }>()
-  /** Uids of pools whose replicas only the operator's manifest owns. */
+  /** The uids of pools whose `replicas` field has no manager besides the operator. */
   readonly #ownReplicas = new Set<string>()
   #version = 0
 
@@ -259,7 +268,7 @@ export class TestKube implements KubeApi {
     return this.all(kind).find(object => object.metadata.name === name)
   }
 
-  /** For changes that the model makes itself. */
+  /** Changes an object on behalf of the model itself. */
   update(object: Mutable, change: () => void): void {
     const before = JSON.stringify(object)
     change()
@@ -315,7 +324,10 @@ export class TestKube implements KubeApi {
     }
   }
 
-  /** After a refusal, the controller backs off, unless the set changes. */
+  /**
+   * Whether the controller tries to create pods now. After a refusal it backs off, unless the
+   * StatefulSet changes.
+   */
   #isTried({ metadata, spec }: Mutable): boolean {
     const known = this.#tries.get(metadata.uid)
     const isSame = known?.of === canonical({ spec, annotations: metadata.annotations })
@@ -328,7 +340,10 @@ export class TestKube implements KubeApi {
     this.#tries.set(metadata.uid, { of, pauseMs, nextMs: this.nowMs + pauseMs })
   }
 
-  /** The revisions for `kubectl rollout undo`: `revisionHistoryLimit` of those that no pod uses. */
+  /**
+   * Maintains the revisions for `kubectl rollout undo`. Of those that no pod uses, it keeps
+   * `revisionHistoryLimit`.
+   */
   #keepRevision(set: Mutable, name: string): void {
     const { namespace } = set.metadata
     const template = objectAt(set, 'spec', 'template')
@@ -436,7 +451,7 @@ export class TestKube implements KubeApi {
     }
   }
 
-  /** Claims get their last requested size. Their file systems follow. */
+  /** Grows each claim to the size that it last requested, and then its file system. */
   runClaims(): void {
     for (const claim of this.all('PersistentVolumeClaim')) {
       const { name } = claim.metadata
@@ -469,7 +484,7 @@ export class TestKube implements KubeApi {
     this.#touch(found)
   }
 
-  /** The replicas that remain if the operator's manifest of a pool omits them. */
+  /** Returns the `replicas` that a pool keeps if the operator's manifest omits the field. */
   #holdReplicas({ metadata: { uid }, spec }: Mutable, manifest: Manifest): object {
     if (manifest.kind !== 'ZkObservers') return {}
     const isNamed = objectAt(manifest, 'spec')['replicas'] !== undefined
@@ -520,7 +535,10 @@ function revisionOf(pod: Mutable): string {
   return pod.metadata.labels?.['controller-revision-hash'] ?? ''
 }
 
-/** To a patch, the uid is a changed field. To a deletion, it is a precondition. */
+/**
+ * The answer to a patch with the wrong uid. The API server treats that as a change of an immutable
+ * field, whereas for a deletion it is a failed precondition.
+ */
 function otherUid({ kind, metadata: { name } }: Mutable, uid: string): KubeAnswer {
   const message = `Invalid value: "${uid}": field is immutable`
   const causes = [{ reason: 'FieldValueInvalid', message, field: 'metadata.uid' }]
@@ -539,7 +557,10 @@ function noBudget({ metadata: { name } }: Mutable, needed: number, healthy: numb
   return { status: 429, body: JSON.stringify({ message: 'Cannot evict pod', details: { causes } }) }
 }
 
-/** Server-side apply merges variables by name with those that another client has written. */
+/**
+ * Fails as the API server does when an apply leaves a variable with both `value` and `valueFrom`.
+ * That can happen because server-side apply merges variables by name with those of other clients.
+ */
 function checkVariables(found: Mutable, manifest: Manifest): void {
   const envOf = (set: unknown): readonly unknown[] =>
     listAt(listAt(set, 'spec', 'template', 'spec', 'containers')[0], 'env')
@@ -578,7 +599,7 @@ function checkImmutable(found: Mutable, manifest: Manifest): void {
   }
 }
 
-/** RFC 7386. */
+/** Applies a JSON merge patch (RFC 7386). */
 function mergePatch(target: Record<string, unknown>, patch: JsonObject): void {
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete target[key]

@@ -1,4 +1,7 @@
-/** What the members' configuration leads to: whether they start, and understand each other. */
+/**
+ * Derives from the members' configuration whether they start, and whether they can connect to each
+ * other.
+ */
 import { ConfigError } from '../../../node/config/problems.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { JAAS_KEY } from '../../../node/config/sasl-users.ts'
@@ -9,9 +12,9 @@ import { JAAS_PATH } from '../../desired/kerberos.ts'
 export interface Links {
   readonly opensTls: boolean
   readonly accepts: 'plaintext' | 'tls' | 'both'
-  /** The principal that it authenticates as. */
+  /** The principal that the member authenticates as. */
   readonly proves?: string | undefined
-  /** The principal that it can verify. */
+  /** The principal that the member accepts from others. */
   readonly verifies?: string | undefined
   readonly requiresProof?: boolean
 }
@@ -33,7 +36,10 @@ export function linksOf(zooCfg: string): Links {
   }
 }
 
-/** Both directions must work, since either member may connect. */
+/**
+ * Whether two members are compatible. Both directions must work, because either may open the
+ * connection.
+ */
 export function understand(a: Links, b: Links): boolean {
   const reaches = (from: Links, to: Links): boolean =>
     (to.accepts === 'both' || (to.accepts === 'tls') === from.opensTls) &&
@@ -41,7 +47,10 @@ export function understand(a: Links, b: Links): boolean {
   return reaches(a, b) && reaches(b, a)
 }
 
-/** The error of a member that refuses this configuration; undefined: it starts. */
+/**
+ * Returns the error with which a member would refuse this configuration, or undefined if it would
+ * start.
+ */
 export function refusalOf(zooCfg: string, jaas?: string): string | undefined {
   const text = `${zooCfg}server.1=zk-0:2888:3888;2181\n`
   const readFile = (path: string): string | undefined =>

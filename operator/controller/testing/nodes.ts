@@ -40,7 +40,7 @@ export class TestNodes {
     }
   }
 
-  /** Until a test adds nodes, pods run without one. */
+  /** False until a test adds nodes. Until then, pods run without a node. */
   get areModelled(): boolean {
     return this.#cpus.size > 0
   }
@@ -68,7 +68,7 @@ export class TestNodes {
     for (const node of this.#kube.all('Node')) this.#kube.editSpec(node, { unschedulable: false })
   }
 
-  /** The nodes stop reporting, and Kubernetes evicts their pods. */
+  /** Simulates the loss of a zone. Its nodes stop reporting, and Kubernetes evicts their pods. */
   loseZone(zone: string): void {
     for (const node of this.#kube.all('Node')) {
       if (node.metadata.labels?.[ZONE_LABEL] !== zone) continue
@@ -125,7 +125,10 @@ export class TestNodes {
     return [...this.podsOn(name), ...nominated]
   }
 
-  /** Evicts pods of a lower priority if the pod then fits. Returns their node. */
+  /**
+   * Evicts pods of a lower priority if that makes room for `pod`. Returns the node that they ran
+   * on.
+   */
   #preempt(pod: Mutable, nodes: readonly Mutable[]): string | undefined {
     for (const node of nodes) {
       const all = this.podsOn(node.metadata.name)
@@ -144,7 +147,10 @@ export class TestNodes {
     return undefined
   }
 
-  /** The real scheduler checks in this order too, and reports only the first obstacle. */
+  /**
+   * Returns why a pod can't run on a node. Like the real scheduler, it checks in this order and
+   * reports only the first obstacle.
+   */
   #obstacle(pod: Mutable, node: Mutable, others: readonly Mutable[]): string | undefined {
     const { metadata } = node
     if (isClosing(node)) return 'node(s) were unschedulable'

@@ -1,4 +1,4 @@
-/** Helpers for stories: how they begin, and what they check at the end. */
+/** Helpers that set up scenario tests and check their results. */
 import type { JsonObject } from '../../api/manifest.ts'
 import { TestWorld } from './world.ts'
 
@@ -19,7 +19,7 @@ export function assertHealthy(world: TestWorld): void {
   if (ready['status'] !== 'True') throw new Error(JSON.stringify(ready))
 }
 
-/** `rule: step` of every decision so far. */
+/** Returns every decision so far, in the form `rule: step`. */
 export function steps(world: TestWorld): string[] {
   return world.log.map(line => line.slice(0, line.indexOf(' ', line.indexOf(' ') + 1)))
 }

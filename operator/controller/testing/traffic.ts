@@ -1,4 +1,4 @@
-/** Clients that load the members of a test world, for stories about autoscaling. */
+/** Simulated clients that put load on the members, for tests of autoscaling. */
 import type { JsonObject } from '../../api/manifest.ts'
 import type { ZkObservers } from '../../api/objects.ts'
 import { readPool } from '../../observe/resources.ts'
@@ -11,10 +11,10 @@ export class Traffic {
   readonly world: TestWorld
   /** The reads of all clients together, in percent of what one member can serve. */
   reads = 0
-  /** What writes cost every member, in the same unit. */
+  /** The load that writes put on every member, in the same unit as `reads`. */
   writes = 2
   readLatencyMs: number | undefined = undefined
-  /** Replaces figures of a member. */
+  /** Overrides parts of the load that a member reports. */
   unusual: (member: Process) => Partial<MemberLoad> = () => ({})
   /** Each size that the pool `zk` has had. */
   readonly sizes: number[] = []
@@ -43,7 +43,7 @@ export class Traffic {
     world.ensemble.figures = member => this.#figures(member)
   }
 
-  /** Voters first. */
+  /** The members, voters first. */
   get members(): readonly Process[] {
     return [...this.world.ensemble.processes.values()].sort((a, b) => a.id - b.id)
   }
@@ -56,7 +56,7 @@ export class Traffic {
     return readPool(this.world.kube.find('ZkObservers', name)!)
   }
 
-  /** Above 100, the member is saturated. */
+  /** The load on a member, in percent. Above 100, the member is saturated. */
   demandOn({ connections }: Process): number {
     return this.writes + (this.reads * connections) / this.#clients
   }
@@ -67,14 +67,14 @@ export class Traffic {
     for (const endMs = world.kube.nowMs + seconds * 1000; world.kube.nowMs < endMs; ) {
       beforePass()
       world.tick((await world.reconcile())?.againMs)
-      // The plans of a whole day would fill the memory.
+      // Keep only the last plan, because the plans of a whole simulated day would fill the memory.
       world.plans.splice(0, world.plans.length - 1)
       const { replicas } = this.pool().spec
       if (replicas !== sizes.at(-1)) sizes.push(replicas)
     }
   }
 
-  /** Each measurement is off by up to a tenth. */
+  /** The load that a member reports, with a random error of up to 10 %. */
   #figures(member: Process): Partial<MemberAnswer> {
     const noise = 0.9 + this.world.random.int(201) / 1000
     const utilizationPercent = Math.min(100, Math.round(this.demandOn(member) * noise))

@@ -13,35 +13,38 @@ import type { LiveObject } from '../../ports/kube-api.ts'
 interface Growth {
   readonly size: string
   readonly sinceMs: number
-  /** The pod for which the volume was mounted at that time. */
+  /** The pod that had the volume mounted when it began to grow. */
   readonly pod: string
-  /** The storage has grown, and the file system has to follow. */
+  /** True if the storage has grown, but the file system hasn't yet. */
   readonly isAtNode: boolean
 }
 
 export class TestVolumes {
   /** Whether the class of the claims allows them to grow. */
   allowsGrowth: boolean = true
-  /** How long a mounted file system takes to grow; Infinity: it needs another pod. */
+  /** How long a mounted file system takes to grow. With Infinity, it only grows for a new pod. */
   growthMs: number = 0
-  /** Why the storage has no space left, for example a full pool or a quota; undefined: it has. */
+  /** Why the storage can't grow, for example a full pool or a quota. Undefined if it can. */
   poolError: string | undefined
-  /** If false, the driver may keep trying after this error, and only events report it. */
+  /** If false, the driver keeps trying after `poolError`, and only events report the error. */
   isPoolErrorFinal: boolean = true
-  /** Why the driver grows no file system, mounted or not; undefined: it does. */
+  /** Why the driver can't grow any file system, mounted or not. Undefined if it can. */
   nodeError: string | undefined
-  /** The resizer retries after this time, and then restarts the condition for the node. */
+  /**
+   * The resizer retries after this time, which resets the time of the claim's
+   * FileSystemResizePending condition.
+   */
   triesAgainMs: number = 300_000
   /** Whether new claims get volumes. */
   binds: boolean = true
   /** Creates a warning event about the object with this uid. */
   tell: (uid: string, reason: string, message: string) => void = () => {}
-  /** By uid of the claim. */
+  /** The volumes that are growing, by the uid of their claim. */
   readonly #growing = new Map<string, Growth>()
 
   /**
-   * The patch as the API server applies it: it writes quantities in its own form. Throws its error
-   * if it refuses this change of a claim's spec.
+   * Returns the patch as the API server would apply it, with quantities in canonical form. Throws
+   * the API server's error if this change of the claim's spec isn't allowed.
    */
   admit(claim: LiveObject, patch: JsonObject): JsonObject {
     const wanted = sizeOf(patch)
@@ -65,8 +68,8 @@ export class TestVolumes {
   }
 
   /**
-   * A pod starts once its claims have volumes, and not as long as the driver refuses to grow one of
-   * their file systems.
+   * Whether a pod can mount this claim. It can't until the claim has a volume, or while the driver
+   * fails to grow the file system.
    */
   canMount(claim: LiveObject): boolean {
     if (capacityOf(claim) === undefined) return false
@@ -90,7 +93,10 @@ export class TestVolumes {
     return { phase: 'Bound', capacity, conditions: [], ...problem }
   }
 
-  /** A node finishes the size that the storage has, even if the claim requests less by now. */
+  /**
+   * The size to which the volume is growing. Once the storage has grown, the node grows the file
+   * system to match, even if the claim now requests less.
+   */
   #sizeInWork(claim: LiveObject): string {
     const known = this.#growing.get(claim.metadata.uid)
     const wanted = sizeOf(claim) ?? '0'
@@ -98,7 +104,7 @@ export class TestVolumes {
     return known?.isAtNode === true && isLess ? known.size : wanted
   }
 
-  /** The status of a claim that is still growing; undefined: it has grown. */
+  /** The status of a claim that is still growing, or undefined once it has grown. */
   #growthOf(
     { metadata: { uid } }: LiveObject,
     size: string,
@@ -123,7 +129,8 @@ export class TestVolumes {
       this.nodeError !== undefined && nowMs - (known?.sinceMs ?? 0) > this.triesAgainMs
     const begun = isNew || isTriedAgain ? { size, sinceMs: nowMs, pod, isAtNode: true } : known
     this.#growing.set(uid, begun)
-    // Kubernetes reports this whenever the node takes part, even if only for a moment.
+    // Kubernetes sets this condition whenever the node has to grow the file system, even if that
+    // takes only a moment.
     const pending = condition('FileSystemResizePending', begun.sinceMs)
     if (this.nodeError !== undefined) {
       const conditions = [pending, condition('NodeResizeError', begun.sinceMs, this.nodeError)]

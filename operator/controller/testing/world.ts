@@ -35,7 +35,7 @@ const WORLD_SETTINGS: OperatorSettings = {
   clusterDomain: 'cluster.local',
 }
 
-/** Stops the operator between two of its calls. */
+/** Thrown to simulate a crash of the operator between two of its API calls. */
 class Crash extends Error {}
 
 export class TestWorld {
@@ -49,7 +49,7 @@ export class TestWorld {
   readonly log: string[] = []
   /** Clusters that a reconciliation did not find. */
   readonly gone: string[] = []
-  /** By uid of the claim, or of the pod if it has no claim. */
+  /** The disks, by the uid of their claim, or of their pod if it has no claim. */
   readonly #disks = new Map<string, Disk>()
   /** VolumeSnapshots by name. */
   readonly #snapshots = new Map<string, Disk>()
@@ -62,9 +62,12 @@ export class TestWorld {
   stranded: ReadonlySet<string> = new Set<string>()
   /** Pods whose kubelets don't update the mounted Secrets. */
   staleMounts: ReadonlySet<string> = new Set<string>()
-  /** For how long two members with managed TLS could not have opened a connection. */
+  /**
+   * The total time during which some pair of members with managed TLS couldn't have opened a
+   * connection.
+   */
   distrustMs = 0
-  /** Calls until the operator crashes; undefined: it does not. */
+  /** The number of API calls until the operator crashes, or undefined for no crash. */
   crashIn: number | undefined
 
   constructor(seed: number, spec: JsonObject = {}) {
@@ -237,7 +240,10 @@ export class TestWorld {
     this.kube.editSpec(this.cluster, spec)
   }
 
-  /** A Secret of cert-manager, plus a keytab. Without `authority`, most members cannot use it. */
+  /**
+   * Creates a Secret like those of cert-manager, with an additional keytab. If `authority` is
+   * empty, most members can't use it.
+   */
   issue(name: string, authority: string = 'Y2E='): void {
     this.revoke(name)
     const data = { 'tls.key': 'a2V5', 'tls.crt': 'Y2VydA==', 'ca.crt': authority, keytab: 'BQI=' }
@@ -250,13 +256,13 @@ export class TestWorld {
     this.kube.create({ ...KINDS.storageClass, metadata: { name, namespace: '' } })
   }
 
-  /** kubectl delete secret. Pods that have mounted it keep their copy. */
+  /** Simulates `kubectl delete secret`. Pods that have mounted it keep their copy. */
   revoke(name: string): void {
     const secret = this.kube.find('Secret', name)
     if (secret !== undefined) this.kube.delete(secret)
   }
 
-  /** kubectl delete pod. */
+  /** Simulates `kubectl delete pod`. */
   deletePod(name: string): void {
     const pod = this.kube.find('Pod', name)
     if (pod !== undefined) this.kube.terminate(pod)
@@ -440,8 +446,8 @@ export class TestWorld {
   }
 
   /**
-   * Checks the main promise: a restart by the operator costs no quorum, and no other
-   * member is down.
+   * Checks the operator's main promise: it never restarts a voter if that would cost the quorum, or
+   * while another voter is down.
    */
   #judgeRestart(pod: Mutable): void {
     const process = this.ensemble.processes.get(pod.metadata.uid)
@@ -467,7 +473,10 @@ export class TestWorld {
   }
 }
 
-/** runc creates no container whose memory limit is a few bytes. */
+/**
+ * Whether the pod's memory limits allow it to start. runc can't create a container whose limit is
+ * only a few bytes.
+ */
 function hasMemory(pod: Mutable): boolean {
   return listAt(pod, 'spec', 'containers').every(container => {
     const limit = textAt(container, 'resources', 'limits', 'memory')

@@ -16,7 +16,8 @@ export const OLD_ENSEMBLE: OldEnsembleApi = {
         return { ok: true }
       } catch (error) {
         if (!(error instanceof ZkError)) throw error
-        // A leader that loses its vote closes its connections. The next pass sees the outcome.
+        // A leader that loses its vote closes its connections, so a lost connection isn't treated
+        // as a failure. The next reconciliation sees whether the change was applied.
         return error.code === 'connectionLoss' ? { ok: true } : { ok: false, reason: error.code }
       }
     }),

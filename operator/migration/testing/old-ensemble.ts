@@ -17,7 +17,7 @@ const PASSWORD = 'old'
 const DOWN = { failure: 'connection refused' } as const
 
 export class TestOldEnsemble implements OldEnsembleApi {
-  /** They have the names of the new pods, in another namespace. */
+  /** The old members have the same names as the new pods, but in another namespace. */
   domain = 'zk-headless.old.svc.cluster.local'
   settings: OldSettings = { skipsAcl: false, keys: new Map([['reconfigEnabled', 'true']]) }
   /** Every host that the operator has contacted. */
@@ -34,7 +34,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
     return `zk-${id - 1}.${this.domain}`
   }
 
-  /** Starts an ensemble whose members reach the pods. */
+  /** Starts an old ensemble whose members can reach the new pods. */
   create(voters: readonly number[], observers: readonly number[] = []): void {
     const ids = [...voters, ...observers]
     const lines = ids.map(id => {
@@ -85,7 +85,9 @@ export class TestOldEnsemble implements OldEnsembleApi {
     this.#ensemble.stop(this.hostOf(id))
   }
 
-  /** These members restart with their first configuration, to which Apache gives a new version. */
+  /**
+   * Restarts these members with their original configuration, to which Apache gives a new version.
+   */
   forget(pods: readonly string[]): void {
     const version = (this.#ensemble.epoch + 1n) << 32n
     this.#ensemble.split(pods, { config: { ...this.#filed!, version }, zxid: version })

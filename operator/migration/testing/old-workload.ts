@@ -5,10 +5,13 @@ import { formatTime } from '../../api/time.ts'
 import type { TestWorld } from '../../controller/testing/world.ts'
 import type { LiveObject } from '../../ports/kube-api.ts'
 
-/** Old members are no quorum of this list. */
+/** A list of servers in which the old members alone aren't a quorum. */
 const SAFE_SERVERS: string = [1, 2, 3, 11, 12, 13].map(id => `host:2888:3888::${id}`).join(' ')
 
-/** They are not among the objects of the model, whose controllers know only one namespace. */
+/**
+ * The StatefulSet and pods of the old members. They are kept apart from the model's other objects,
+ * because the model's controllers support only one namespace.
+ */
 export class TestOldWorkload {
   strategy = 'OnDelete'
   variables: Labels = { ZOO_SERVERS: SAFE_SERVERS }
@@ -28,7 +31,7 @@ export class TestOldWorkload {
     for (const ordinal of [0, 1, 2]) this.restart(`zk-${ordinal}`)
   }
 
-  /** The pod gets the present template. */
+  /** Recreates a pod from the current template. */
   restart(name: string): void {
     const lastTransitionTime = formatTime(this.#world.kube.nowMs)
     const status = { conditions: [{ type: 'Ready', status: 'True', lastTransitionTime }] }
