@@ -52,8 +52,9 @@ function nextRound(callback: () => void): void {
 const forRoundEnd: (() => void)[] = []
 
 /**
- * Runs all callbacks of one round of the event loop from a single `setImmediate`. Callbacks that
- * they add run in the same round, for example an acknowledgement after a write of the log.
+ * Runs all callbacks of one round of the event loop from a single `setImmediate`. If these
+ * callbacks schedule more callbacks, those run in the same round. An example is the acknowledgement
+ * that follows a write to the transaction log.
  */
 function soon(callback: () => void): void {
   if (forRoundEnd.push(callback) === 1) setImmediate(endRound)

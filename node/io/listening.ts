@@ -57,7 +57,8 @@ export async function listenToHttp(
 
 /**
  * Ends the process if another process has the metrics port. Otherwise the member would notice that
- * only after it has joined its ensemble, and would join and leave with each restart.
+ * only after it has joined its ensemble, and would join the ensemble and leave it again at every
+ * restart.
  */
 export async function checkMetricsPort({ config, isLaptop, log }: OpenMember): Promise<void> {
   if (isLaptop) return
@@ -75,7 +76,10 @@ function endWithoutMetrics(port: number, error: unknown, log: Log): never {
   process.exit(EXIT_UNEXPECTED)
 }
 
-/** Loads the exporter only if configured, since it takes longer to load than all the rest here. */
+/**
+ * Loads the exporter only if configured, since it takes longer to load than everything else in this
+ * file.
+ */
 async function startMetrics(member: OpenMember): Promise<readonly RunningServer[]> {
   const { config, isLaptop, server, security, log } = member
   const { metrics } = config
@@ -127,8 +131,8 @@ export async function listenToClients(member: OpenMember): Promise<MovingPort | 
 }
 
 /**
- * Opens the TLS client port. If a reconfig changes that port in the server line, the change takes
- * effect at the next start.
+ * Opens the TLS client port. If a reconfig changes that port in the `server.N` line, the change
+ * takes effect at the next start.
  */
 export async function listenToSecureClients(member: OpenMember): Promise<Listening | undefined> {
   const { config, server, security, log } = member
@@ -147,7 +151,7 @@ function socketOptions({ client }: Config): { backlog: number; keepAlive: boolea
   return { backlog: client.listenBacklog, keepAlive: client.tcpKeepAlive }
 }
 
-/** Access to the AdminServer, for the startup log. */
+/** Describes who may use the AdminServer, for the log line at startup. */
 const OPEN = {
   withoutCredentials: 'all reading commands: paths, sessions, addresses, settings, metrics',
   withCredentials: 'changing commands and snapshots: super user, certificate, user in the ACL of /',

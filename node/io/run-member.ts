@@ -68,9 +68,9 @@ const PROTOCOL_VERSION = '3.9.6'
 
 /**
  * How long a stopping pod stays up after closing its ports. Clients reconnect at once, while
- * kube-proxy still sends some of them to the stopping pod. As long as the pod exists, they are
- * refused and try again. Afterwards they would get no answer, and a client that knows only the
- * Service's address would wait for its whole session timeout.
+ * kube-proxy still sends some of them to the stopping pod. As long as the pod exists, their
+ * connections are refused, so they try again. Once the pod is gone, they would get no answer at
+ * all, and a client that knows only the Service's address would wait for its whole session timeout.
  */
 const POD_STAYS_MS = 3000
 
@@ -93,7 +93,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   process.on('SIGTERM', () => stop())
   process.on('SIGINT', () => stop())
   onHangUp(() => stop())
-  // Sent by `zkServer.sh restart` when only systemd can start the next member.
+  // `zkServer.sh restart` sends this signal if systemd runs the member. The member exits with
+  // EXIT_RESTART, so that systemd starts it again.
   process.on('SIGUSR2', () => {
     process.once('exit', code => (process.exitCode = code || EXIT_RESTART))
     stop()
@@ -182,7 +183,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       log.error('the member cannot recover', { error: error.message })
       process.exit(EXIT_DATA_DIR)
     }
-    // In clouds, members often have addresses or names that their own machines do not know.
+    // In a cloud, a member's configured address or name often doesn't belong to any interface of
+    // its own machine.
     const isForeign = isSystemError(error) && FOREIGN.has(error.code ?? '')
     const advice = isForeign ? 'quorumListenOnAllIPs=true listens on what there is' : undefined
     log.error('the election port cannot be bound', { error: String(error), advice })
@@ -276,8 +278,8 @@ function podFacts(
 }
 
 /**
- * How often a new member asks old members to call it. An old member logs a warning for each call
- * that fails.
+ * How often a new member in a migration asks the old members to connect to it, which shows that
+ * they can reach it. An old member logs a warning for each attempt that fails.
  */
 const ASK_TO_CALL_MS = 10_000
 

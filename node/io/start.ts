@@ -123,7 +123,7 @@ function parseOrExplain() {
       const [word] = positionals
       throw new Error(`${word} is no option; npm wants them behind --: npm start -- --voters 5`)
     }
-    // `zkcluster --voters 5` describes an ensemble as clearly as `--laptop --voters 5`.
+    // Options such as `--voters 5` imply `--laptop`.
     const describesSeveral = [values.voters, observers, values.data].some(
       each => each !== undefined,
     )

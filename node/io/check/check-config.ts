@@ -1,5 +1,5 @@
 /**
- * `zkcluster --check`: runs the steps of a start that only read, and reports what they find. It
+ * `zkcluster --check`: runs those startup steps that change nothing, and reports what they find. It
  * writes no file, takes no lock and listens on no port, so it is safe beside a running server.
  */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'

@@ -1,4 +1,7 @@
-/** Tells the server that a start would replace from other programs that have one of its ports. */
+/**
+ * Finds out who holds a port that the member needs: either the server that this member would
+ * replace, or another program.
+ */
 import { readdirSync, readlinkSync } from 'node:fs'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { Config } from '../../config/config.ts'
@@ -8,18 +11,22 @@ import { runningApaches } from './running-apache.ts'
 
 interface Holder {
   readonly name: string
-  /** An Apache server with another zoo.cfg, which may be the original of the checked one. */
+  /**
+   * True if the holder is an Apache server with a different zoo.cfg. The zoo.cfg that is being
+   * checked may be a copy of that one.
+   */
   readonly isApache: boolean
 }
 
 /**
- * Returns a function that says who holds a listening socket. That gives undefined for the server
- * with this data or zoo.cfg, which a start would replace.
+ * Returns a function that says who holds a listening socket. The function returns undefined if the
+ * holder is the server that this member would replace, which is the one with the same data
+ * directory or zoo.cfg.
  */
 export async function portHolders(
   config: Config,
 ): Promise<(socket: ListeningSocket) => Holder | undefined> {
-  // The check of the data directory reports it if that is not accessible.
+  // Ignore errors here. `checkDataAccess` reports a data directory that isn't accessible.
   const member = await lockHolderOf(config.dataDir).catch(() => undefined)
   const apaches = runningApaches(config)
   return socket => {
@@ -36,8 +43,8 @@ export async function portHolders(
 }
 
 /**
- * Whether the process may own the socket. Only a process's own user may list its sockets, so
- * otherwise a matching user has to do as proof.
+ * Whether the process may own the socket. Only the user who runs a process may list its sockets. If
+ * we can't list them, we assume that the process owns the socket when both belong to the same user.
  */
 function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
   try {
@@ -45,7 +52,8 @@ function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
     return readdirSync(folder).some(fd => targetOf(`${folder}/${fd}`) === `socket:[${inode}]`)
   } catch {
     const owner = /^Uid:\s+(\d+)/m.exec(readSystemFile(`/proc/${pid}/status`))?.[1]
-    // In another container, the process is not visible at all.
+    // If the process runs in another container, it isn't visible at all, so assume that it owns the
+    // socket.
     return owner === undefined || Number(owner) === uid
   }
 }

@@ -18,7 +18,10 @@ import { portHolders } from './port-holders.ts'
 
 interface Port extends HostPort {
   readonly purpose: string
-  /** The start fails without this port. For other ports, a member only logs a warning. */
+  /**
+   * True if the member can't start without this port. If any other port can't be opened, the member
+   * only logs a warning.
+   */
   readonly isNeeded: boolean
 }
 

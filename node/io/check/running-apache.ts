@@ -20,7 +20,10 @@ interface Apache {
   readonly flags: ReadonlyMap<string, string>
 }
 
-/** Warns about the -D flags that a member would lack. Secrets are neither shown nor compared. */
+/**
+ * Warns about -D flags that the running Apache server has, but that this member wouldn't have.
+ * Secrets are neither shown nor compared.
+ */
 export function compareWithApache(config: Config, findings: Findings): void {
   const flags = runningApaches(config).find(({ hasSameConfig }) => hasSameConfig)?.flags
   if (flags === undefined) return

@@ -18,8 +18,8 @@ let left: number[] = []
 
 /**
  * Returns `count` different ports on which no process listens. A process never gets a port twice,
- * and two running processes never get the same port. The reservation of the block protects a port
- * between the check here and the moment when a server binds it.
+ * and two running processes never get the same port. Because the block is reserved, no other test
+ * process takes a port between our check and the moment when a server binds it.
  */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports: number[] = []
@@ -32,8 +32,8 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 /**
- * Listens on a port as a sign to other processes, unless one of them already does. The claim ends
- * with the process, even after a crash.
+ * Claims a port by listening on it, which other processes can detect. Returns undefined if another
+ * process has claimed it already. The claim ends with the process, even after a crash.
  */
 export async function claimPort(port: number): Promise<Server | undefined> {
   return (await listen(port))?.unref()

@@ -29,8 +29,8 @@ import { systemInfo } from '../process/system-info.ts'
 const HOST = '127.0.0.1'
 const CONFIG_PATH = '/zoo.cfg'
 /**
- * The disk space that members are told they have. They reserve a share of it, which would slow down
- * tests on a large volume.
+ * The disk space that members are told they have. A member reserves a share of its disk, and
+ * reserving that share of a large volume would slow down tests.
  */
 const SPACE = { sizeBytes: 128 << 20, freeBytes: 128 << 20 }
 const VERSION = '3.9.6-zkcluster-testing, built on 2026-01-01 00:00 UTC'
@@ -148,8 +148,8 @@ export class InProcessMember {
   }
 
   /**
-   * Expires a session. Call it on the leader or a standalone server, because only those decide
-   * about sessions.
+   * Expires a session. Call it on the leader or a standalone server, because followers and
+   * observers don't decide when sessions expire.
    */
   expireSession(id: bigint): void {
     const pipeline = this.#running?.server.pipeline

@@ -24,14 +24,14 @@ export interface LaptopOptions {
 interface LaptopMember {
   readonly id: number
   readonly dir: string
-  /** Its ports are this far above `FIRST_PORTS`. */
+  /** The offset that is added to `FIRST_PORTS` to get this member's ports. */
   readonly shift: number
   process: ChildProcess | undefined
 }
 
 const FIRST_PORTS = { client: 2181, admin: 8081, metrics: 7001, quorum: 2888, election: 3888 }
 const PORT_BLOCKS = 50
-/** The first of the ports that reserve blocks. Each block has one, which its owner listens on. */
+/** A trial ensemble reserves block N of ports by listening on the port with this number plus N. */
 const FIRST_CLAIM_PORT = 10_950
 const RESTART_MS = 1000
 const POLL_MS = 500
@@ -164,7 +164,8 @@ async function freeOffset(count: number): Promise<number> {
 
 function launch(member: LaptopMember): ChildProcess {
   const main = process.argv[1] ?? ''
-  // The member writes the file itself, because it continues without its log while the disk is full.
+  // Give the member the log file itself, instead of a pipe that we copy to the file. If the disk is
+  // full, the member drops the lines that it can't write, and keeps running.
   const log = openSync(join(member.dir, 'member.log'), 'a')
   const child = spawn(process.execPath, [...process.execArgv, main, join(member.dir, 'zoo.cfg')], {
     // When this process ends, the IPC channel closes, and the member stops.

@@ -51,7 +51,10 @@ export interface TestEnsemble extends TestServer {
   readonly members: readonly TestMember[]
 }
 
-/** Short ticks, so that tests can use sessions of 200 ms. */
+/**
+ * The default zoo.cfg keys of test servers. Ticks are short, so that tests can use session timeouts
+ * of 200 ms.
+ */
 const SETTINGS = {
   tickTime: 100,
   initLimit: 100,
@@ -70,7 +73,7 @@ const SETTINGS = {
 
 const POLL_MS = 2
 const SERVE_MS = 30_000
-/** A leader notices within this time that the others have stopped. */
+/** A leader notices within this time that the other members have stopped. */
 const QUORUM_LOSS_MS = 100
 
 /** Starts a standalone server on a free port. */
@@ -121,7 +124,8 @@ function planOf(id: number, port: number, lines: readonly string[], options: Tes
 
 async function start(members: readonly InProcessMember[]): Promise<TestEnsemble> {
   const stop = async (): Promise<void> => {
-    // Stop the leader last, because it would otherwise wait for a successor.
+    // Stop the leader last, because otherwise it would wait for another member to take over the
+    // leadership.
     const leader = members.find(({ isLeader }) => isLeader)
     await Promise.all(members.map(async member => member === leader || member.stop()))
     await until(() => leader?.isServing !== true, QUORUM_LOSS_MS)

@@ -49,8 +49,9 @@ export function configFilesOf(config: Config, log: Log): ConfigFiles {
 }
 
 /**
- * Deletes the stored membership once reconfig is turned off. From then on the list in zoo.cfg
- * applies, and it may change before reconfig is enabled again.
+ * Deletes the membership that is stored in the data directory, once reconfig is turned off. From
+ * then on, the members in zoo.cfg apply. An administrator may edit them, so the stored membership
+ * could be outdated when reconfig is enabled again.
  */
 function forget({ committed, next }: KeptPaths, log: Log): void {
   for (const path of [committed, next]) {
@@ -68,7 +69,10 @@ export class DynamicConfigFiles implements ConfigFiles {
   /** Writes run one after the other, since they use the same files. */
   #written: Promise<void> = Promise.resolve()
 
-  /** Without `kept`, the folder of zoo.cfg must be as durable as the data. */
+  /**
+   * `kept` has the paths of the configuration's copies in the data directory. Without those copies,
+   * the folder of zoo.cfg must be as durable as the data.
+   */
   constructor(configPath: string, quorum: QuorumConfig, kept: KeptPaths | undefined, log: Log) {
     this.#configPath = configPath
     this.#quorum = quorum
@@ -122,8 +126,9 @@ export class DynamicConfigFiles implements ConfigFiles {
   async #activate(membership: Membership): Promise<void> {
     const { serverId, role, observer } = this.#quorum
     const own = membership.members.find(member => member.id === serverId)
-    // A pinned observer's own line exists only in its present files. Without that line it could
-    // not start again, and the commands that read its zoo.cfg would fail.
+    // A pinned observer is one that a reconfig doesn't list. Its own `server.N` line exists only in
+    // its current files, so don't replace them. Without that line the observer couldn't start
+    // again, and the commands that read its zoo.cfg would fail.
     const keepsFiles = own === undefined && role === 'observer' && observer.isPinned
     if (!keepsFiles) await this.#replaceMembers(membership, own)
     await dropNext(nextConfigPath(this.#configPath), membership)
@@ -150,8 +155,8 @@ export class DynamicConfigFiles implements ConfigFiles {
 }
 
 /**
- * Whether a configuration comes from a reconfig. The initial one only repeats zoo.cfg, which may
- * change while the member is down.
+ * Whether a configuration comes from a reconfig. The initial configuration doesn't: it only repeats
+ * zoo.cfg, which may change while the member is down.
  */
 function isOfReconfig({ version }: Membership): boolean {
   return counterOf(zxid(version)) !== 0
@@ -164,7 +169,7 @@ async function keepNext({ next }: KeptPaths, membership: Membership): Promise<vo
 
 /**
  * Stores the configuration in the data directory if a reconfig or a recovery has changed it.
- * `filed` is the configuration at the start.
+ * `filed` is the configuration that the member started with.
  */
 async function keep(
   { committed, next }: KeptPaths,

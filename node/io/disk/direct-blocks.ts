@@ -1,19 +1,23 @@
 /**
- * Turns appends to a file into what O_DIRECT takes: whole blocks, from memory that is aligned to a
- * block (open(2)).
+ * Converts appends to a file into the form that O_DIRECT requires: whole blocks, from memory that
+ * is aligned to a block (open(2)).
  */
 
 /**
- * The block size, which is a multiple of the sector size of nearly all disks. Other disks refuse
- * the write with EINVAL.
+ * The block size. It is a multiple of the sector size of nearly all disks. The remaining disks
+ * refuse direct writes with EINVAL.
  */
 const BLOCK_BYTES = 4096
-/** The size limit for a direct write, because copying a longer one would need too much memory. */
+/**
+ * The size limit for a direct write, because each write is copied into an aligned buffer, and a
+ * longer one would need too much memory.
+ */
 const MAX_BYTES: number = 4 << 20
 
 /**
  * Allocates zeroed memory that is aligned to a page, as O_DIRECT requires. V8 takes whole pages
- * from the system for a resizable buffer, and they use memory only once they are written.
+ * from the system for a resizable buffer, and a page uses physical memory only once it is written
+ * to.
  */
 export function alignedZeros(length: number): Uint8Array {
   return new Uint8Array(new ArrayBuffer(length, { maxByteLength: length }), 0, length)
@@ -53,7 +57,8 @@ export class DirectBlocks {
     const tail = end % BLOCK_BYTES
     if (bytes.length >= tail) this.#buffer.set(bytes.subarray(bytes.length - tail))
     else this.#buffer.set(bytes, tail - bytes.length)
-    // After a write at any other offset, the content of the last block is unknown from then on.
+    // We know the content of the file's last block only as long as each write starts where the
+    // previous one ended. After a write anywhere else, direct writes stop for good.
     this.#end = at === this.#end ? end : Number.NaN
   }
 }

@@ -1,14 +1,14 @@
 /**
- * Two processes on one data directory would destroy it, so a member locks the directory. While the
- * process lives, it owns a name in the kernel that stands for the directory. The kernel frees the
- * name however the process ends, which a file with a process id could not promise.
+ * Two processes on one data directory would destroy it, so a member locks the directory. The lock
+ * is an abstract Unix socket whose name is derived from the directory. The kernel frees that name
+ * no matter how the process ends, whereas a PID file can be left behind.
  *
  * This works on Linux only; other systems have no lock. Containers with separate network namespaces
- * do not see each other's names. For them the member also listens on a socket in the directory. A
- * killed process leaves the socket behind, but no connection to it succeeds.
+ * don't see each other's abstract sockets, so the member also listens on a socket file in the
+ * directory. A killed process leaves that file behind, but connecting to it fails.
  *
- * Apache takes no such lock, but it can be detected by the transaction log that it keeps open while
- * it has clients.
+ * Apache takes no such lock. We detect a running Apache server by the transaction log that it keeps
+ * open while it has clients.
  */
 import { constants, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
@@ -32,8 +32,8 @@ export class DirectoryLocks {
   readonly #names = new Set<string>()
 
   /**
-   * Locks the directories. It skips those that don't exist yet, so call it again once they do.
-   * Returns a directory that another process uses, if there is one.
+   * Locks the directories. Directories that don't exist yet are skipped, so call this method again
+   * once they have been created. Returns a directory that another process uses, if there is one.
    */
   async take(paths: readonly string[]): Promise<TakenDirectory | undefined> {
     if (platform !== 'linux') return undefined
@@ -72,8 +72,8 @@ async function takeSocket(path: string): Promise<Owner | undefined> {
     try {
       rmSync(path, { force: true })
     } catch {
-      // On a disk that has become read-only, the socket stays. Other code reports that and
-      // stops the member.
+      // On a disk that has become read-only, the socket can't be removed. Other code reports the
+      // read-only disk and stops the member.
     }
   }
   if (!(await take(path))) {
@@ -97,7 +97,8 @@ function take(name: string): Promise<boolean> {
   server.once('error', error => {
     resolve((error as NodeJS.ErrnoException).code !== 'EADDRINUSE')
   })
-  // Processes of other users must get an answer too.
+  // Make the socket file writable for everyone, so that processes of other users can ask who holds
+  // the lock.
   server.listen({ path: name, writableAll: !name.startsWith('\0') }, () => resolve(true))
   return promise
 }
@@ -134,7 +135,7 @@ function javaWriterIn(path: string): number | undefined {
 
 function writes(pid: string, fd: string, files: ReadonlySet<string>): boolean {
   const file = `/proc/${pid}/fd/${fd}`
-  // Checked before `stat`, which may block on a network file system.
+  // Check the name first, because `stat` may block if the file is on a network file system.
   if (!readlinkSync(file).includes('/log.') || !files.has(identityOf(file))) return false
   const flags = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1'))?.[1]
   return (Number.parseInt(flags ?? '0', 8) & (O_WRONLY | O_RDWR)) !== 0

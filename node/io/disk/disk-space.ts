@@ -41,7 +41,8 @@ type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsF
 
 /**
  * Converts the result of `statfs`, which counts in units of `frsize`. `bsize` is the preferred size
- * of a write, which on virtiofs is 256 times as large. Older versions of Node.js report only that.
+ * of a write, which on virtiofs is 256 times as large. Older versions of Node.js report only
+ * `bsize`.
  */
 export function spaceOf({ bavail, blocks, bsize, frsize }: Blocks): VolumeSpace {
   const blockBytes = frsize || bsize

@@ -9,7 +9,10 @@ import { makeDirs } from './make-dirs.ts'
 import { createLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
 
-/** Snapshots are synced in pieces, so that a log write never waits for a whole snapshot. */
+/**
+ * Snapshots are synced in pieces, so that a write to the transaction log never has to wait until a
+ * whole snapshot is flushed.
+ */
 const SINK_SYNC_BYTES: number = 8 << 20
 
 const COPY_CHUNK_BYTES: number = 1 << 20
@@ -88,13 +91,14 @@ export class FileDisk implements Disk {
 
   async truncate(file: string, size: number): Promise<void> {
     const found = await fs.promises.stat(file)
-    // Don't copy if the size stays the same, which is how every start syncs the newest log. A copy
-    // would need space for its padding, which a nearly full disk does not have.
+    // Don't copy if the size stays the same. Every start truncates the newest transaction log to
+    // its current size, just to sync it. A copy would need space for the file's preallocated
+    // padding, which a nearly full disk doesn't have.
     if (found.nlink > 1 && found.size !== size) {
-      // The other links keep the part that is cut off here.
+      // Replace the file with a shorter copy, so that its other hard links keep the full content.
       const temporary = join(dirname(file), 'cut.tmp')
-      // The copy becomes the log itself, so it may use the space that snapshots and other copies
-      // must leave free.
+      // The copy replaces the transaction log, so it may use the disk space that is reserved for
+      // that log. Snapshots and other copies may not.
       await copy(file, temporary, { length: size, isLog: true })
       await fs.promises.rename(temporary, file)
       await this.syncDir(dirname(file))
@@ -172,8 +176,8 @@ class FileSink implements ByteSink {
     this.#unsynced = 0
     await this.#handle.datasync()
     if (this.#isLog) return
-    // Leave the last free space to the log: a member can run without a snapshot, but
-    // not without a log.
+    // Leave the last free space to the transaction log. A member can run without a new snapshot,
+    // but not without writing that log.
     const { sizeBytes, freeBytes } = spaceOf(await fs.promises.statfs(dirname(this.#file)))
     const reserveBytes = snapshotReserve(sizeBytes)
     if (freeBytes < reserveBytes) {

@@ -2,8 +2,9 @@ import { existsSync, mkdirSync, statSync } from 'node:fs'
 import { dirname } from 'node:path'
 
 /**
- * Makes a directory and its parents. Returns the first one that was missing. The recursive `mkdir`
- * of Node.js hangs if a parent exists but doesn't allow new directories, as in /proc.
+ * Makes a directory and its parents. Returns the first one that was missing. We avoid the recursive
+ * `mkdir` of Node.js, because it hangs if a parent exists but doesn't allow new directories, as in
+ * /proc.
  */
 export function makeDirs(dir: string): string | undefined {
   try {

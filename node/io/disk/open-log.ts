@@ -1,12 +1,12 @@
 /**
  * A transaction log that is being written (docs/internals/decisions/0004-o-dsync.md).
  *
- * Its preallocated part has no blocks, and a write that needs a new block also waits for the file
- * system's metadata. So such a write carries zeros after its bytes, and the following writes
- * find their blocks.
+ * The preallocated part of the file has no disk blocks yet, and a write that needs a new block must
+ * also wait for the file system's metadata. So such a write appends zeros to its bytes. That
+ * allocates more blocks in advance, and the next writes don't have to wait.
  *
- * A write bypasses the page cache if it can. If the file system refuses that or takes only a part,
- * the same bytes go through the page cache.
+ * A write bypasses the page cache if it can. If the file system refuses that or writes only a part,
+ * the same bytes are written again through the page cache.
  */
 import fs from 'node:fs'
 import { promisify } from 'node:util'
@@ -39,7 +39,10 @@ export interface LogFlags {
   readonly direct: boolean
 }
 
-/** Creates the file. An existing one is not emptied in place: another link may need its content. */
+/**
+ * Creates the file. An existing file is deleted instead of truncated, because another hard link may
+ * still need its content.
+ */
 export async function createLog(file: string, { sync, direct }: LogFlags): Promise<OpenLog> {
   const dsync = sync ? (O_DSYNC ?? 0) : 0
   const create = (): Promise<number> => open(file, O_CREAT | O_EXCL | O_RDWR | dsync, 0o644)
@@ -117,7 +120,7 @@ export class OpenLog implements LogFile {
 
   /**
    * Closes the file once the running writes have ended. Otherwise the system could reuse the
-   * descriptor, and they would hit another file.
+   * descriptor, and those writes would go to another file.
    */
   async close(): Promise<void> {
     if (this.#running > 0) {
@@ -152,8 +155,9 @@ export class OpenLog implements LogFile {
   }
 
   /**
-   * Whether a failed direct write may be retried through the page cache. After a disk fault, a
-   * successful retry would prove nothing.
+   * Whether a failed direct write may be retried through the page cache. That is allowed if direct
+   * writes are unsupported or the disk is full. After any other error, a successful retry wouldn't
+   * prove that the data is durable.
    */
   #mayRepeatAfter(error: NodeJS.ErrnoException): boolean {
     if (error.code !== 'EINVAL') return isFull(error)
@@ -162,8 +166,8 @@ export class OpenLog implements LogFile {
   }
 
   /**
-   * Appends zeros that allocate the next blocks, except in a write that is repeated after a full
-   * disk.
+   * Returns the buffers to write: `bytes`, followed by zeros that allocate the next blocks. A write
+   * that is repeated because the disk was full gets no zeros.
    */
   #withZeros(bytes: Uint8Array, at: number): Uint8Array[] {
     const end = at + bytes.length
@@ -175,13 +179,17 @@ export class OpenLog implements LogFile {
     return count === 0 ? [bytes] : [bytes, ZEROS.subarray(0, count)]
   }
 
-  /** Writes `parts`, of which only the first, `rest`, must be written completely. */
+  /**
+   * Writes `parts`. The first part is `rest`, which must be written completely. Any other part is
+   * padding, and may be cut short.
+   */
   #writeRest(rest: Uint8Array, at: number, parts: Uint8Array[], end: fs.NoParamCallback): void {
     fs.writev(this.#fd, parts, at, (error, written) => {
       if (error !== null) end(error)
       else if (written === 0) end(new Error('the disk accepted no bytes'))
       else if (written < rest.length) {
-        // A nearly full disk first writes a part. The next write reports the error.
+        // On a nearly full disk, a write succeeds only partly. The next write then reports the
+        // error.
         const left = rest.subarray(written)
         this.#writeRest(left, at + written, [left], end)
       } else if (this.#syncAfterWrite) fs.fdatasync(this.#fd, end)

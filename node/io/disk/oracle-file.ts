@@ -5,8 +5,8 @@ import type { Timers } from '../../../lib/base/ports.ts'
 const YES = '1'.charCodeAt(0)
 
 /**
- * The returned function tells whether the file's first character is 1 now, and never rejects.
- * Anything else means no, including a missing file or a mount that does not respond within
+ * Returns a function that reads the file and tells whether its first character is `1`. The function
+ * never rejects. It returns false if the file is missing, or if its mount doesn't respond within
  * `limitMs`.
  */
 export function fileOracle(path: string, timers: Timers, limitMs: number): () => Promise<boolean> {

@@ -7,8 +7,8 @@ export function readText(path: string): string {
 }
 
 /**
- * Decodes UTF-8, or UTF-16 as Windows writes it, without the byte order mark. Other text is read
- * as ISO 8859-1, like Java reads zoo.cfg, but that is a guess.
+ * Decodes UTF-8, or UTF-16 as Windows writes it, without the byte order mark. Any other text is
+ * read as ISO 8859-1, which is how Java reads zoo.cfg, and `isGuess` is true.
  */
 export function decodeText(bytes: Uint8Array): {
   readonly text: string

@@ -1,8 +1,8 @@
 import { renameSync, writeFileSync } from 'node:fs'
 
 /**
- * Replaces a small file atomically. So a full disk or a power failure leaves no empty or partial
- * file, which the next start would use.
+ * Replaces a small file atomically. Otherwise a full disk or a power failure could leave an empty
+ * or partial file, and the next start would use it.
  */
 export function writeWhole(path: string, text: string, mode: number = 0o666): void {
   const temporary = `${path}.new`

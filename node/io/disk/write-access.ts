@@ -5,8 +5,8 @@ import { join } from 'node:path'
 const { R_OK, W_OK, X_OK } = constants
 
 /**
- * Why this process cannot use these folders, or the transaction logs in them. Undefined if it can.
- * Missing folders do not count.
+ * Returns the reason why this process can't use these folders or the transaction logs in them, or
+ * undefined if it can. Missing folders are ignored.
  */
 export function writeAccessProblem(folders: readonly string[]): string | undefined {
   for (const folder of folders) {

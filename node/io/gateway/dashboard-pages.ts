@@ -48,8 +48,9 @@ const policy = (hosts: readonly string[]): string =>
   ].join('; ')
 
 /**
- * Returns the policy's sources for a host. A policy can't express IPv6 addresses or underscores, so
- * for those the whole scheme is allowed. Other special characters could end the directive.
+ * Returns the Content-Security-Policy sources that allow a host. A policy can't express IPv6
+ * addresses or underscores, so for those the whole scheme is allowed. A host with other special
+ * characters gets no source, because those characters could end the directive.
  */
 function sourcesOf(host: string): readonly string[] {
   if (/^[a-z\d.-]+$/i.test(host)) return [`http://${host}:*`, `https://${host}:*`]
@@ -68,7 +69,7 @@ export class DashboardPages {
   readonly #hosts: () => readonly string[]
   #pages: Promise<ReadonlyMap<string, Page>> | undefined = undefined
 
-  /** `hosts` returns the hosts to which the page may move. */
+  /** `hosts` returns the hosts of the members that the page may switch to. */
   constructor(folder: URL, log: Log, hosts: () => readonly string[] = () => []) {
     this.#hosts = hosts
     this.#folder = fileURLToPath(folder)

@@ -1,4 +1,7 @@
-/** Ports for browsers: that of the AdminServer, or a separate one for the dashboard. */
+/**
+ * Serves a port that browsers connect to: either the AdminServer's port, or a separate one for the
+ * dashboard.
+ */
 import type { IncomingMessage, RequestListener, Server } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { createHttpServer, listen, listenTls, type RunningServer } from '../http/http-listen.ts'
@@ -55,8 +58,9 @@ export async function startWithGateway(
 }
 
 /**
- * Before Node.js 24.9, the HTTP server lets go of every connection that offers an upgrade. This
- * hands the connection back, with the same request but without the offer.
+ * Before Node.js 24.9, the HTTP server detaches every connection whose request offers an upgrade.
+ * This function gives the connection back to the server, with the same request but without the
+ * offer.
  */
 function declineUpgrade(
   server: Server,

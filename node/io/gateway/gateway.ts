@@ -36,7 +36,8 @@ const UNREAD_PONGS_MAX = 500
 const LAST_REPLIES_MS = 1000
 
 /**
- * The paths of the WebSockets. They also exist below the page, so that one proxy rule covers both.
+ * The paths of the WebSockets. They also exist under `/dashboard`, so that one proxy rule covers
+ * both the page and its WebSockets.
  */
 const WEB_SOCKET = /^(?:\/dashboard)?\/(zk|live)(?:\?|$)/
 
@@ -58,7 +59,10 @@ export class Gateway {
   readonly #hasOwnPort: boolean
   readonly #pages: DashboardPages
   readonly #rest: ZnodeRest
-  /** One object for each kind, because connections are counted by listener object. */
+  /**
+   * One listener object for plaintext and one for TLS. They are reused, because connections are
+   * counted per listener object.
+   */
   readonly #listeners: Readonly<Record<'plain' | 'secure', Listener>>
 
   constructor(
@@ -147,8 +151,9 @@ export class Gateway {
   }
 
   /**
-   * Like Apache, the AdminServer answers programs under any host name. Web pages are refused here
-   * if their host name could belong to an attacker.
+   * Refuses a web page's request to the AdminServer if the page's host name could belong to an
+   * attacker. Returns whether it has refused. Requests from programs are allowed under any host
+   * name, as in Apache.
    */
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
     const reason = mayBePage(request) ? originRefusal(request, this.#names) : undefined
@@ -223,7 +228,7 @@ function answerPings(opened: WebSocket): void {
   let unread = 0
   opened.on('ping', data => {
     if (opened.readyState !== opened.OPEN) return
-    // Long replies that are on their way have limits of their own.
+    // Count only unread pongs. Long replies that are still being sent have their own limits.
     if (unread >= UNREAD_PONGS_MAX) {
       opened.terminate()
       return

@@ -9,7 +9,10 @@ const ROLE_TEXTS: Readonly<Record<Exclude<Role, 'leading' | 'down'>, string>> = 
   unknown: 'stopped reporting its role',
 }
 
-/** Events for the differences between two states of a member, except who leads. */
+/**
+ * Yields the events for the differences between two states of a member. Changes of the leader are
+ * left to `ensembleEvents`.
+ */
 export function* eventsBetween(before: Member, after: Member, atMs: number): Generator<LiveEvent> {
   const { id: member, role } = after
   const event = (kind: EventKind, text: string): LiveEvent => ({ atMs, member, kind, text })
@@ -40,9 +43,9 @@ function beginningOf(text: string): string {
 type Facts = Pick<QuorumView, 'epoch' | 'leaderId' | 'isAppointed' | 'members'>
 
 /**
- * Events for a new leader and for changes of the configuration, from what a member knows while it
- * has a leader. An answer of the new leader itself might come before this member knows whether
- * there was an election.
+ * Yields events for a new leader and for changes of the configuration. They come from this member's
+ * own view, taken while it has a leader. We don't use the new leader's answer to a poll, because it
+ * might arrive before this member knows whether there was an election or a handover.
  */
 export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Generator<LiveEvent> {
   const { epoch, leaderId: member, isAppointed } = after
@@ -56,8 +59,8 @@ export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Gene
 }
 
 /**
- * The event for this member's start. A member can't report what happened before, although its own
- * restart may have caused the last election.
+ * The event for this member's start. A member can't report what happened before it started, even
+ * though its own restart may have caused the last election.
  */
 export function startEvent(
   { peerId: member, leaderId, epoch }: QuorumView,

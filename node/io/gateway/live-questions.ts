@@ -107,7 +107,8 @@ function* sessionRows(
   for (const connection of view.connections()) {
     if (++seen % STEP === 0) yield ''
     if (connection.sessionId === 0n) continue
-    // Making the name takes longer than everything else here.
+    // Build the name only if there is a filter, because that takes longer than everything else
+    // here.
     if (wanted !== '' && !nameOf(sessionOf(connection)).includes(wanted)) continue
     if (!isShown()) continue
     const { lastResponseAtMs: atMs } = connection
@@ -162,7 +163,8 @@ function* countOf(
   wanted: ReadonlySet<SessionId>,
 ): Generator<string, ReadonlyMap<SessionId, number>> {
   const counts = new Map<SessionId, number>()
-  // Quiet pages only ask for the total, to see whether the member still answers.
+  // An idle page asks for no rows, just to see whether the member still answers. Skip the counting
+  // for such a query.
   if (wanted.size === 0) return counts
   let seen = 0
   for (const [session, paths] of groups) {

@@ -57,7 +57,7 @@ export class LiveState {
   /** The events of the timeline, newest first. */
   #events: readonly LiveEvent[] = []
   #alarms: readonly Alarm[] = []
-  /** The ensemble when this member last had a leader. */
+  /** The state of the ensemble at the last check at which this member had a leader. */
   #ensemble: QuorumView | undefined = undefined
   #isCheckScheduled = false
 
@@ -69,7 +69,7 @@ export class LiveState {
 
   /**
    * Handles a change in the ensemble. While no page is connected, only this member's own events are
-   * recorded for the next one.
+   * recorded, for the next page that connects.
    */
   changed(): void {
     if (this.#isCheckScheduled) return

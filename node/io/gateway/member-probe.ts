@@ -32,14 +32,14 @@ import { ObserverReports } from './observer-reports.ts'
 
 const ANSWER_MS = 900
 /**
- * The minimum time between the two counts that give a rate. Over a shorter time, there are too few
- * requests to measure.
+ * The minimum time between the two request counts from which a rate is computed. A shorter time
+ * would contain too few requests.
  */
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
 /**
- * How long a silent unlisted observer isn't reported. When it stops, it falls silent before its
- * leader reports that it has left.
+ * For this long after an observer without a `server.N` line stops answering, no new state is
+ * reported for it. A stopping observer falls silent before its leader reports that it has left.
  */
 const LEAVING_MS = 3000
 
@@ -52,7 +52,8 @@ export class MemberProbe {
   /** The last two counts of each member, older first. */
   readonly #counts = new Map<number, readonly RequestCounts[]>()
   /**
-   * Members whose answer is outstanding, and whether to ask again then, because it may be outdated.
+   * The members with a query in progress. The value is true if the member must be asked again when
+   * its answer arrives, because that answer may be outdated.
    */
   readonly #asking = new Map<number, boolean>()
   /** Members whose last query timed out. */
@@ -89,7 +90,7 @@ export class MemberProbe {
     for (const id of this.adminUrls().keys()) if (id !== peerId) this.#query(id, onState)
   }
 
-  /** The AdminServers of all members, including connected observers without a server line. */
+  /** The AdminServers of all members, including connected observers without a `server.N` line. */
   adminUrls(): ReadonlyMap<number, string> {
     const members = this.#view.quorum()?.members ?? []
     return new Map([
@@ -99,8 +100,9 @@ export class MemberProbe {
   }
 
   /**
-   * The AdminServers as a browser reaches them. Users type passwords into the page, so it never
-   * leads them to the address of an unlisted observer.
+   * The URLs of the AdminServers, as a browser reaches them. Observers without a `server.N` line
+   * are left out. Users type passwords into the page, so it must never switch to an address that
+   * isn't in the configuration.
    */
   pageUrls(): readonly string[] {
     const members = this.#view.quorum()?.members ?? []
@@ -140,7 +142,8 @@ export class MemberProbe {
       this.#asking.delete(id)
       if (state !== undefined && this.#find(id) !== undefined) onState(state)
       if (isOutdated === true) this.#query(id, onState)
-      // Otherwise a new page would lack the observers until the next poll.
+      // Query newly found observers at once. Otherwise a newly opened page wouldn't show them until
+      // the next poll.
       const found = this.#unlisted().filter(each => !before.has(each.id))
       for (const each of found) if (!this.#asking.has(each.id)) this.#query(each.id, onState)
     })
@@ -169,8 +172,8 @@ export class MemberProbe {
     const [monitor, zabState, disk, observers] = await Promise.all(
       commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )
-    // With several members on one machine, another one may listen there. Without a leader, only
-    // `disk` tells its id.
+    // Check the id, because with several members on one machine, a different member may listen at
+    // this address. While a member has no leader, only its answer to `disk` has its id.
     const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
       id => id === undefined || id === known.id,
     )
@@ -180,8 +183,8 @@ export class MemberProbe {
   }
 
   /**
-   * Queries an unlisted observer. It is connected to a voter, so it is neither down nor looking for
-   * a leader.
+   * Queries an observer that has no `server.N` line. Such an observer is only known while it is
+   * connected to a voter, so it is neither down nor looking for a leader.
    */
   async #askUnlisted({ id, host }: ConnectedObserver): Promise<Member | undefined> {
     const known = { id, isVoter: false, address: host, admin: this.#adminUrl(id, host) }
@@ -242,9 +245,9 @@ export class MemberProbe {
   }
 
   /**
-   * Returns a member's client address. The server line may have a wildcard such as 0.0.0.0, or no
-   * address for clients: then every member has the same `clientPort`, unless it shares its machine
-   * with another one.
+   * Returns a member's client address. If its `server.N` line has a wildcard such as 0.0.0.0, we
+   * use its quorum host. If the line has no client address, we assume that the member has the same
+   * `clientPort` as this one, unless it shares its machine with another member.
    */
   #clientAddressOf(member: MemberView): HostAndPort | undefined {
     const { id, clientAddress, quorumAddresses } = member
@@ -270,7 +273,7 @@ function machineOf({ quorumAddresses }: MemberView): string {
 /** Reads the role from `srvr`, which every member answers. */
 async function roleBySrvr({ host, port }: HostAndPort): Promise<Role | 'hung'> {
   const { text, wasConnected, end } = await askPlainWord(host, port, 'srvr', ANSWER_MS)
-  // The kernel accepts connections for a process that is stopped.
+  // The kernel accepts connections even for a process that is suspended.
   if (wasConnected && text === '' && end === 'cut off') return 'hung'
   const mode = srvrMode(text)
   if (mode !== undefined || saysNotServing(text)) return roleOfMode(mode)

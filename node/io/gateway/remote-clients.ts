@@ -19,7 +19,10 @@ export interface RemoteWatches {
   readonly children: WatchedPaths | undefined
 }
 
-/** The clients of one member. A list that the member has not sent is replaced by the reason. */
+/**
+ * The clients of one member. If the member hasn't sent one of the lists, that field holds the
+ * reason instead.
+ */
 export interface Clients {
   readonly member: number
   readonly sessions: readonly RemoteSession[] | Missing

@@ -1,6 +1,7 @@
 /**
- * Several HTTP clients may share a session, and a slow one must not delay the others. So the
- * answers of each HTTP connection are counted separately towards the memory of clients.
+ * Counts unread HTTP answers towards the memory that clients may use. Several HTTP clients may
+ * share a session, and a slow one must not delay the others. So answers are counted per HTTP
+ * connection, not per session.
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'

@@ -17,7 +17,7 @@ import type { Server } from '../../server.ts'
 
 /** The session closes after this time without a request. */
 const IDLE_MS = 3000
-/** Time limit for a reply. Without a quorum there may be none for long. */
+/** The time limit for a reply. Without a quorum, a reply may not come for a long time. */
 const ANSWER_MS = 10_000
 /**
  * The memory needed per byte of a reply, because a list of names is converted to strings and then
@@ -126,7 +126,8 @@ export class ZnodeSession implements Transport {
   send(bytes: Uint8Array, length: number): boolean {
     if (this.#isEnded) return true
     this.#partialBytes += length
-    // Replies are read at once. Requests that follow from them are sent in a later turn.
+    // Parse the replies at once. Any requests that they trigger are sent in a later turn of the
+    // event loop.
     this.#answers.received(bytes.subarray(0, length))
     if (this.#partialBytes > this.#member.pipeline.memory.replyMaxBytes / PARSED_PER_BYTE) {
       this.#fail(ErrorCode.marshallingError)

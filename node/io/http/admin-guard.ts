@@ -22,7 +22,7 @@ export interface AdminGuardOptions {
   readonly view: AdminView
   /** Whether the caller's address is taken from X-Forwarded-For (`callerAddress`). */
   readonly trustsForwardedFor: boolean
-  /** Names by which browsers reach the member, besides those in server lines. */
+  /** Names by which browsers reach the member, besides those in the `server.N` lines. */
   readonly hostNames?: readonly string[] | undefined
   /** Subject of a client certificate that may replace credentials. */
   readonly subjectOf?: ((socket: Socket) => string | undefined) | undefined
@@ -76,7 +76,7 @@ export class AdminGuard {
   }
 
   /**
-   * Applies the rate limit. Other machines may run each command that changes something once per
+   * Applies the rate limit. Callers on other machines may run each modifying command only once per
    * interval.
    */
   limit(name: string, request: IncomingMessage, nowMs: number): Refusal | undefined {
@@ -108,7 +108,7 @@ const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'] as const
 
 /**
  * Whether the client is on this machine. A local client may also connect to the machine's own
- * address, and then has that address itself.
+ * address, in which case the remote address equals the local one.
  */
 export function isLocal({ headers, socket }: IncomingMessage): boolean {
   if (FORWARDED.some(name => headers[name] !== undefined)) return false

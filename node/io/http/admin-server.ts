@@ -77,7 +77,8 @@ class AdminHttp {
     this.#guard = new AdminGuard(options)
     const intervalMs = options.view.snapshots.rateLimiterIntervalMs
     this.#limiters = {
-      // Apache reads this interval as microseconds, and backup tools rely on the effect.
+      // Apache reads this interval as microseconds, and backup tools rely on the much shorter limit
+      // that results.
       snapshot: new IntervalLimiter(intervalMs / 1000),
       restore: new IntervalLimiter(intervalMs),
     }
@@ -128,8 +129,8 @@ class AdminHttp {
   }
 
   /**
-   * Checks requests from other machines. Only local callers may reset statistics and change
-   * settings without credentials.
+   * Returns a refusal if a request from another machine lacks credentials or exceeds the rate
+   * limit. Only local callers may reset statistics and change settings without credentials.
    */
   #refuseRemote(name: string, request: IncomingMessage): Refusal | undefined {
     if (this.#guard.isLocal(request)) return undefined
@@ -260,7 +261,8 @@ class AdminHttp {
       }
     }
     await pipeline(Readable.from(bytes()), response).catch((error: unknown) => {
-      // A client that has everything may close the connection before this side notices the end.
+      // A client that has received the whole snapshot may close the connection before this side
+      // notices the end.
       if (leftBytes > 0) throw error
     })
   }

@@ -1,6 +1,7 @@
 /**
- * Delays of the event loop, as gauges with prom-client's names. prom-client resets them with every
- * collection, whichever scraper asks. Here they cover the window of the scrape.
+ * Delays of the event loop, as gauges with prom-client's names. prom-client resets its gauges at
+ * every collection, so several scrapers would each see only a part. Our gauges cover the whole
+ * `ScrapeWindow`.
  */
 import { Summary } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'

@@ -1,6 +1,7 @@
 /**
- * Pages for health probes. The AdminServer's commands always return status 200, and probes check
- * only the status. Requests come every few seconds and are never logged.
+ * Pages for health probes. Probes check only the HTTP status, so they can't use the AdminServer's
+ * commands, which always return 200. Requests for these pages come every few seconds, and are never
+ * logged.
  */
 import { hex } from '../../../lib/wire/ids.ts'
 import type { AdminView } from '../../admin/view.ts'
@@ -35,7 +36,8 @@ export function healthPage(
   pod: PodFacts | undefined,
 ): HealthPage | undefined {
   switch (path) {
-    // The process is alive. That is true even without a quorum, because a restart wouldn't help.
+    // The process is alive. The probe succeeds even without a quorum, because restarting the member
+    // wouldn't bring the quorum back.
     case '/live':
       return { status: 200, body: '{"live": true}\n' }
     // The member serves clients as part of a quorum. A read-only member isn't ready.
@@ -55,11 +57,14 @@ export function healthPage(
         lastSeenConfig: seen === undefined ? null : hex(seen),
         settings: pod.settings() ?? null,
         loginRevision: pod.loginRevision?.(),
-        // Earlier versions ignore the subtrees of users.
+        // Tells the operator that this member restricts users to their subtrees, which earlier
+        // versions don't.
         confinesUsers: pod.loginRevision && true,
-        // The operator replaces a CA in steps, and waits until all members have loaded each.
+        // The operator replaces a CA in steps, and after each step waits until all members have
+        // loaded the new certificates.
         certificates: view.certificate('members')?.fingerprints,
-        // The operator's DNS may work while a NetworkPolicy blocks that of the members.
+        // The operator can't test this itself: its own DNS lookups may work while a NetworkPolicy
+        // blocks those of the members.
         failedLookups: failedLookups(),
         ...pod.space(),
         ...pod.migration?.(),

@@ -19,8 +19,8 @@ export async function listen(
   port: number,
   descriptors: Descriptors = DESCRIPTORS,
 ): Promise<RunningServer> {
-  // This listener runs first. If the limit is reached, the others see a closed socket, as if the
-  // client had left.
+  // This listener runs first. If the limit is reached, the other listeners see a closed socket, as
+  // if the client had left.
   server.prependListener('connection', socket => void descriptors.take(socket, LEFT_BY.http))
   const bound = await bind(server, { port, host: await bindHost(host) })
   return { port: bound, close: () => close(server) }
@@ -43,14 +43,15 @@ export async function listenTls(
     serve(socket)
   }
   const front = createServer(tls({ onSecure: serve, onPlain: onPlain && servePlain }))
-  // Includes connections that `server` does not know yet.
+  // All open sockets, including those that haven't been passed to `server` yet.
   const sockets = new Set<Socket>()
   front.on('connection', socket => {
     sockets.add(socket)
     socket.once('close', () => sockets.delete(socket))
   })
   const running = await listen(front, host, port)
-  // `server` never listens itself, but only this event starts its check for slow requests.
+  // `server` never listens itself, so emit the event by hand. Node.js starts its check for slow
+  // requests only at this event.
   server.emit('listening')
   return {
     port: running.port,
@@ -71,10 +72,10 @@ function close(server: Server | HttpServer): Promise<void> {
 }
 
 /**
- * Like `createServer` of node:http, but requests that a client sends without waiting for answers
- * are executed one after the other. So they take effect in their order, and a client that does not
- * read causes no further answers. Only the upgrades that `isUpgraded` accepts reach the event
- * `upgrade`; other offers get an ordinary response.
+ * Like `createServer` of node:http, but pipelined requests (sent without waiting for answers) are
+ * executed one after the other. So they take effect in order, and no further answers are produced
+ * for a client that doesn't read. The `upgrade` event fires only for requests that `isUpgraded`
+ * accepts. Other requests for an upgrade get an ordinary response.
  */
 export function createHttpServer(
   onRequest: RequestListener,

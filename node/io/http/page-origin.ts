@@ -7,7 +7,7 @@ import { parseUrl } from './parse-url.ts'
 /** Host names that belong to members. */
 export type OwnNames = () => readonly string[]
 
-/** The hosts of the server lines, and those of `dashboard.hosts`. */
+/** The hosts of the `server.N` lines, and those of `dashboard.hosts`. */
 export function ownNames(view: AdminView, hostNames: readonly string[] = []): OwnNames {
   return () => {
     const members = view.quorum()?.members ?? []
@@ -37,9 +37,10 @@ export function originRefusal(
   const at = parseUrl(`http://${headers.host ?? ''}`)
   if (at === null) return 'the Host header names no host'
   const name = at.hostname.replace(/\.$/, '')
-  // With DNS rebinding, an attacker's name resolves to this address, and its pages have the right
-  // origin. TLS prevents that, since the browser compares the name with the certificate. So does a
-  // log-in, since browsers do not send it under another name.
+  // With DNS rebinding, an attacker makes their own host name resolve to this member, so their
+  // pages pass the origin check. TLS prevents that, because the browser compares the name with the
+  // certificate. A log-in prevents it too, because browsers don't send the credentials to another
+  // host name.
   const isProven = hasLogin || 'encrypted' in socket || isIP(name.replace(/^\[|\]$/g, '')) !== 0
   const isOwn = (): boolean => names().some(own => own.toLowerCase() === name)
   if (!isProven && !INTERNAL.test(name) && !isOwn()) {
@@ -74,9 +75,9 @@ export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): 
 }
 
 /**
- * Whether a request may come from a web page. Scripts of a page can change some of these headers,
- * but cannot remove them. Browsers send either all `Sec-Fetch-` headers or none, whereas Node.js
- * sends only one.
+ * Whether a request may come from a web page. The check looks for headers that browsers send. A
+ * page's scripts can change some of them, but cannot remove them. Browsers send either all
+ * `Sec-Fetch-` headers or none, whereas Node.js sends only one.
  */
 export function mayBePage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   if ('sec-fetch-mode' in headers && !('sec-fetch-site' in headers)) return false

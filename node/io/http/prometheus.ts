@@ -188,12 +188,13 @@ function stateFamilies(view: AdminView): Family[] {
 }
 
 /**
- * Adds metrics under their Java names, which alerts and dashboards use, where the
- * meaning is the same.
+ * Returns runtime metrics under the JVM's names, which existing alerts and dashboards use. It
+ * includes only metrics that mean the same in Node.js.
  */
 function runtimeFamilies(process: readonly Family[], view: AdminView | undefined): Family[] {
-  // Alerts for Apache watch the area `heap` to learn that the znodes will soon no longer fit. Our
-  // znodes are outside the JavaScript heap, which therefore counts as the runtime's own memory.
+  // Alerts for Apache watch the area `heap` to learn that the znodes will soon no longer fit. So we
+  // report the memory of the znodes as `heap`. They are stored outside the JavaScript heap, which
+  // we report as `nonheap`.
   const tree = view?.memory()
   const runtime = getHeapStatistics()
   const memory = (kind: string, heap: number | undefined, nonheap: number): Family => {
@@ -228,7 +229,10 @@ function garbageFamily(pauses: Family): Family {
   return { name: 'jvm_gc_collection_seconds', help, type: 'summary', samples }
 }
 
-/** Omits the header if none of the selected samples exists. */
+/**
+ * Formats a family of metrics. Its HELP and TYPE lines are omitted if `names` selects none of its
+ * samples.
+ */
 function* familyText({ name, help, type, samples }: Family, names: ReadonlySet<string>): Pieces {
   const head = `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
   let isBegun = names.size === 0

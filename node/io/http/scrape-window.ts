@@ -1,7 +1,7 @@
 /**
  * The time window for the quantiles of a scrape: the last minute, or the time since the previous
- * scrape if that is longer. So every scraper that comes at least once a minute gets every
- * observation, even if there are several. A single scraper may come less often.
+ * scrape if that is longer. So even with several scrapers, each one sees every observation if it
+ * scrapes at least once a minute. If there is only one scraper, it may scrape less often.
  */
 import type { Summary, SummaryMark } from '../../../lib/base/metrics.ts'
 
@@ -48,7 +48,10 @@ export class ScrapeWindow {
     return Math.min(this.#step - MINUTE_STEPS, scraped)
   }
 
-  /** Keeps the mark at the start of the window, and those that may become the start. */
+  /**
+   * Saves the summary's current distribution as a new mark. Of the older marks, it keeps the one at
+   * the start of the window, and those that may become the start later.
+   */
   #mark(summary: Summary): void {
     const first = this.#firstStep
     const marks = [...(this.#marks.get(summary) ?? []), { step: this.#step, mark: summary.mark() }]

@@ -1,6 +1,7 @@
 /**
- * When a chart grows from one replica, the new pods start while the first one is still standalone.
- * They would form a quorum, and begin an ensemble with an empty tree.
+ * When a Helm chart is scaled up from one replica, the new pods start while the first pod is still
+ * standalone. Without the check in this file, the new pods would form a quorum on their own, and
+ * begin an ensemble with an empty tree.
  */
 import { askPlainWord } from '../../../lib/base/io/ask.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'

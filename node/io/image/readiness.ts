@@ -36,8 +36,9 @@ function announceHealthPort(
 }
 
 /**
- * Testcontainers and start scripts wait for these lines of Apache's log. Like Apache, a member of an
- * ensemble logs them before it has a quorum, because a test may start the next member only then.
+ * Testcontainers and start scripts wait for these lines of Apache's log. Like Apache, a member of
+ * an ensemble logs them before it has a quorum. A test may start the next member only after it has
+ * seen these lines, so waiting for a quorum would block it forever.
  */
 function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): void {
   const { admin, client, quorum } = config
@@ -46,7 +47,8 @@ function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): 
     ['secureClientPort', client.secure],
   ] as const) {
     if (address === undefined) continue
-    // Java prints a name before the slash for the wildcard address of a bare port.
+    // If the configuration has only a port, Java prints the wildcard address before the slash as
+    // well.
     const name = isAnyHost(address.host) && configured(config, key) ? address.host : ''
     log.info(`binding to port ${name}/${address.host}:${address.port}`)
   }

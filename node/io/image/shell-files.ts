@@ -1,4 +1,7 @@
-/** Apache's scripts run two files beside zoo.cfg. They often set passwords, SASL and limits. */
+/**
+ * Apache's start scripts run zookeeper-env.sh and java.env from the folder of zoo.cfg. These files
+ * often set passwords, SASL and limits.
+ */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { confDirOf, type Environment, standsInFor } from '../../config/image/layout.ts'
@@ -22,8 +25,9 @@ export function shellFilesIn(folder: string): readonly string[] {
 }
 
 /**
- * Runs the files, and returns the environment with the Java flags that they set. Only the drop-in
- * images do this, because other images may have no shell. Throws ConfigError.
+ * Runs the files, and returns the environment with the Java flags that they set. Only our drop-in
+ * replacements for other ZooKeeper images run the files, because other images may have no shell.
+ * Throws ConfigError.
  */
 export function withShellFiles(
   environment: Environment,

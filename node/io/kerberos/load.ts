@@ -35,7 +35,8 @@ export function loadKerberos({ auth, quorum }: Config, log: Log): MemberKerberos
   const clients = open(auth.sasl.service)
   const { service, kerberosLogin: login } = quorum?.sasl ?? {}
   if (quorum === undefined || (service ?? login) === undefined) return { clients, links: undefined }
-  // Open the keytab only to check it. With a wrong one, the member would run but never join.
+  // Open the keytab only to check it. With a wrong keytab, the member would run, but could never
+  // join the ensemble.
   if (login?.keytab !== undefined) open({ ...login, keytab: login.keytab })
   return { clients, links: new MemberTickets(quorum, open(service), log) }
 }

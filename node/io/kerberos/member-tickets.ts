@@ -1,6 +1,6 @@
 /**
  * Kerberos between members (kerberos.md "Members"). A member keeps a ticket for every other member,
- * so that an election needs no KDC.
+ * so that an election works even while the KDC is down.
  */
 import type { Alarm, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'

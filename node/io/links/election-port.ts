@@ -140,7 +140,10 @@ class SocketConnection implements Connection {
     this.#socket.once('close', listener)
   }
 
-  /** A socket notices that the other side has closed only while it is being read. */
+  /**
+   * Ends the connection. It also resumes reading, because a socket notices that the other side has
+   * closed only while it is being read.
+   */
   end(): void {
     this.#socket.resume().end()
   }

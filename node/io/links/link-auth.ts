@@ -28,8 +28,8 @@ import type { LinkSecurity } from './link-security.ts'
 
 /**
  * Authenticates connections. `onReady` is called when the protocol may begin: at once without
- * authentication, and never if authentication fails. A failed connection is closed. The callee must
- * then listen for data.
+ * authentication, and never if authentication fails. A failed connection is closed. `onReady` must
+ * start listening for data on the socket.
  */
 export interface LinkAuth {
   /** Authenticates a connection that this member has opened to the member at `host`. */
@@ -109,8 +109,8 @@ export class SaslAuth implements LinkAuth {
   }
 
   /**
-   * Runs the exchange once the ticket is there. A missing ticket isn't logged here, because the log
-   * already explains it.
+   * Runs the exchange once the Kerberos ticket is available. A missing ticket isn't logged here,
+   * because `MemberTickets` has already logged the reason.
    */
   #runWithTicket(socket: Socket, opening: Promise<Opening>, onReady: () => void): void {
     const fail = ({ message }: Error): void => void socket.destroy(new Error(`SASL: ${message}`))
@@ -121,7 +121,8 @@ export class SaslAuth implements LinkAuth {
     )
     const begin = ({ side, token, refused }: Opening): void => {
       if (socket.destroyed) return
-      // Without a listener for its end, a socket that has ended meanwhile would wait in vain.
+      // The socket may have ended while we waited for the ticket. The exchange would miss that
+      // event, and wait in vain.
       if (socket.readableEnded) fail(new Error(CLOSED))
       else this.#run(socket, new ConnectingExchange(side, token), onReady, refused)
     }
@@ -152,7 +153,8 @@ export class SaslAuth implements LinkAuth {
         }
         socket.on('error', onError)
         const end = (): void => void socket.destroy(new Error(`SASL: ${reason}`))
-        // The last message gives the other side the reason.
+        // Send the last message before closing, because it tells the other side why authentication
+        // failed.
         if (step.send.length > 0) socket.end(end)
         else end()
         return

@@ -1,4 +1,4 @@
-/** Below this speed (200 Mbit/s), sending a transfer takes longer than compressing it. */
+/** Below this speed (200 Mbit/s), sending data takes longer than compressing it. */
 const SLOW_BYTES_PER_MS = 25_000
 /**
  * The speed is judged only after this much waiting, because shorter waits can also come from a busy

@@ -84,8 +84,8 @@ export class MemberNetwork extends QuorumLinks implements Network {
   }
 
   /**
-   * The part of the election port with which a migration tests whether old members can reach this
-   * one.
+   * Exposes the part of the election port that a migration uses to test whether the old members can
+   * reach this member.
    */
   get election(): Pick<ElectionPort, 'askToCall' | 'callers'> {
     return this.#election

@@ -1,4 +1,7 @@
-/** The addresses at which other members reach this one. Each is a port that may move. */
+/**
+ * The ports at which other members reach this one. Each port moves to a new address when the
+ * configuration changes.
+ */
 import { type HostPort, isSameHostPort } from '../../../lib/wire/config-string.ts'
 import { type Listening, MovingPort, type MovingPortOptions } from '../net/moving-port.ts'
 
@@ -14,8 +17,8 @@ export class MovingPorts {
   }
 
   /**
-   * Opens the ports, and rejects if none can be bound. One is enough to start, and the others are
-   * retried indefinitely.
+   * Opens the ports, and rejects if none can be bound. One bound port is enough to start. Binding
+   * the others is retried indefinitely.
    */
   static async open(
     options: MovingPortOptions,

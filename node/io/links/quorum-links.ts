@@ -77,7 +77,10 @@ export class QuorumLinks {
   #events: NetworkEvents | undefined = undefined
   #ports: MovingPorts | undefined = undefined
   #listening: LinkPort | undefined = undefined
-  /** The quorum port, while it is open only for other members' tests. */
+  /**
+   * The quorum port of a member that doesn't lead. It is open only so that other members can test
+   * whether they can reach it.
+   */
   #checkedPorts: MovingPorts | undefined = undefined
   #nextLink = 1
 
@@ -91,7 +94,7 @@ export class QuorumLinks {
     this.#events = events
   }
 
-  /** Stops listening, and closes every link after what was sent. */
+  /** Stops listening, and closes every link after its queued packets have been sent. */
   closeAll(): void {
     this.listen(undefined)
     this.#flushDirty()
@@ -100,8 +103,9 @@ export class QuorumLinks {
   }
 
   /**
-   * Like `closeAll`, but waits briefly until the other sides have closed too. A process that exits
-   * sooner resets its links, and a busy leader would lose the packet that hands the lease back.
+   * Like `closeAll`, but waits briefly until the other sides have closed too. If the process exited
+   * sooner, its connections would be reset, and a busy leader would never read the packet in which
+   * this member returns its lease.
    */
   async finish(): Promise<void> {
     const signal = AbortSignal.timeout(FINISH_MS)
@@ -188,8 +192,8 @@ export class QuorumLinks {
     }
     dial(this.#options, {
       candidates: [addresses],
-      // For a process that is suspended, the kernel still accepts connections, but no TLS
-      // handshake completes.
+      // A call that only checks whether the other process exists skips TLS. The kernel still
+      // accepts connections for a suspended process, but a TLS handshake would never complete.
       transport: socketTransport(isProof ? PLAINTEXT : this.#options.security),
       onConnected: socket => {
         const link = this.#adopt(socket, this.#options.newDatabase)
@@ -271,13 +275,15 @@ export class QuorumLinks {
     if (!isInfo || data === null) return
     const { features, processId, serverId } = readLearnerInfo(data)
     const id = Number(serverId)
-    // Apache's observers state no features, and zkcluster's members name their process.
+    // An archiver is an observer with a negative id. It announces features, unlike Apache's
+    // observers, and sends no process id, unlike zkcluster's members.
     const isArchiver =
       type === PacketType.observerInfo && id < 0 && features !== 0 && processId === undefined
     if (isArchiver) {
       this.#options.log.info('an archiver has connected', { address: link.socket.remoteAddress })
     } else if (memberOf(this.#membership, id) === undefined) {
-      // A new member connects before the reconfig that adds it, and observers may never be listed.
+      // Only warn. A new member connects before the reconfig that adds it, and observers may never
+      // be in the configuration.
       this.#warnings.warn('a learner joins that no configuration lists', {
         learner: Number.isSafeInteger(id) ? id : 'without an id',
         address: link.socket.remoteAddress,
@@ -313,8 +319,8 @@ export class QuorumLinks {
 
   #makePorts(name: LinkPort): MovingPorts {
     return this.#portsFor(name, socket => {
-      // Any peer may connect here, so its packets are limited in size to keep it from filling the
-      // memory.
+      // Any peer may connect here, so accept no snapshots and only packets of limited size.
+      // Otherwise a peer could fill our memory.
       const link = this.#adopt(socket, undefined)
       this.#events?.onAccepted(link.id)
     })
@@ -394,8 +400,9 @@ export class QuorumLinks {
 }
 
 /**
- * Node.js reads a busy socket many times in one turn of the event loop, and each chunk of a long
- * history takes tens of milliseconds. This pause lets other sockets run in between.
+ * Pauses the socket until the next turn of the event loop, so that other sockets get their turn.
+ * Node.js reads a busy socket many times in one turn, and each chunk of a long history takes tens
+ * of milliseconds to process.
  */
 function rest(socket: Socket): void {
   socket.pause()

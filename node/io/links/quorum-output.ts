@@ -1,6 +1,6 @@
 /**
- * The output of a quorum link, in order. While a snapshot is sent or a history is compressed,
- * later packets wait behind it. They then leave as fast as the other side reads.
+ * The output of a quorum link, in order. While a snapshot is sent or a history is compressed, later
+ * packets wait behind it. Afterwards, those packets are sent as fast as the other side reads.
  */
 import type { Socket } from 'node:net'
 import { promisify } from 'node:util'
@@ -21,13 +21,13 @@ import { LinkSpeed } from './link-speed.ts'
 import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
 
 /**
- * Limit for data that a learner has not read. Above it, the link closes, and the learner
- * must reconnect. A member with little memory has a lower one.
+ * Limit for data that a learner has not read. Above it, the link closes, and the learner must
+ * reconnect. A member with little memory has a lower limit.
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
 /**
- * The limit for unread data while a snapshot is being sent, which may take long even if the learner
- * reads fast.
+ * The limit for the packets that queue up while a snapshot is being sent. Sending a snapshot can
+ * take a long time even if the learner reads fast.
  */
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */
@@ -152,7 +152,8 @@ export class QuorumOutput {
       socket.cork()
       for (const piece of this.#pieces.splice(0)) socket.write(piece)
     }
-    // What has to wait is copied, because the whole buffer may be a hundred times as large.
+    // If the bytes have to wait in the socket's queue, copy them. A view would keep the whole
+    // buffer in memory, which may be a hundred times as large.
     const mustWait = socket.writableLength > 0
     socket.write(mustWait ? Buffer.from(view) : view)
     if (hasPieces) socket.uncork()
@@ -192,7 +193,7 @@ export class QuorumOutput {
   ): Promise<void> {
     try {
       for (let chunk = tree.next(); chunk !== null; chunk = tree.next()) {
-        // The tree reuses its chunk for the next one.
+        // Copy the chunk, because the tree writer reuses its buffer for the next chunk.
         const bytes = isCompressed ? await compressedBlock(chunk) : Buffer.from(chunk)
         if (this.#isOver) return
         this.#socket.write(bytes)
@@ -252,9 +253,9 @@ export class QuorumOutput {
 }
 
 /**
- * Whether data is sent without a copy. Large data goes to the sockets of all learners without a
- * copy. A small part of a larger buffer is still copied, because it would keep that whole buffer in
- * memory while it waits.
+ * Whether data should be sent without copying it, so that the sockets of all learners share it.
+ * That is worthwhile for large data. A small part of a larger buffer is still copied, because it
+ * would keep that whole buffer in memory while it waits.
  */
 function isWorthSharing(data: Uint8Array): boolean {
   return data.length >= SHARED_FROM_BYTES && data.length * 2 > data.buffer.byteLength

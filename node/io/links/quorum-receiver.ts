@@ -48,7 +48,10 @@ export class QuorumReceiver {
     this.#newDatabase = newDatabase
   }
 
-  /** Whether the last chunk only added to a large packet, which takes hardly any time. */
+  /**
+   * True if the last chunk completed nothing, and was only appended to a large packet. Such a chunk
+   * takes hardly any time to process.
+   */
   get isCollecting(): boolean {
     return this.#isCollecting
   }
@@ -136,7 +139,9 @@ export class QuorumReceiver {
 
 const { snap, compressedSnap, compressedHistory } = PacketType
 
-/** Whether data follows that is not a packet. */
+/**
+ * Whether this packet is followed by data that isn't a packet: a snapshot or a compressed history.
+ */
 function hasMoreBehind({ type }: QuorumPacket): boolean {
   return type === snap || type === compressedSnap || type === compressedHistory
 }

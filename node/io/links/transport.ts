@@ -27,7 +27,8 @@ export function socketTransport(security: LinkSecurity, keepAlive = false): Tran
       socket.off('error', onError)
       events.onReady(socket)
     })
-    // Without a handshake, the socket is ready in another listener of the same event.
+    // Prepend the listener, so that `onAccepted` comes before `onReady`. Without a TLS handshake,
+    // `onReady` is called by another listener for the same event.
     socket.prependOnceListener('connect', () => events.onAccepted()).on('error', onError)
     return () => {
       isWanted = false

@@ -56,7 +56,8 @@ export class LoggedAudit implements Audit {
 }
 
 /**
- * Limit for lines that wait for a slow disk. Further lines are dropped, and the log counts them.
+ * Limit for lines that wait for a slow disk. Further lines are dropped, and the server log reports
+ * their number.
  */
 export const PENDING_BYTES_MAX: number = 16 * 1024 * 1024
 
@@ -135,8 +136,8 @@ export class AuditFile implements AuditSink {
   }
 
   /**
-   * Counts lost lines and reports them at intervals, because a full disk loses thousands every
-   * second.
+   * Counts the bytes that couldn't be written, and reports them only at intervals, because a full
+   * disk loses thousands of lines every second.
    */
   #lose(sizeBytes: number, error: unknown): void {
     this.#lostBytes += sizeBytes

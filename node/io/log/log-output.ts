@@ -19,7 +19,10 @@ export function standardOutput(): Output {
   return { writableLength: 0, write: (line: string) => writeSync(STDOUT, line) > 0 }
 }
 
-/** Whether standard output goes to systemd's journal. A redirected child inherits the variable too. */
+/**
+ * Whether standard output goes to systemd's journal. It isn't enough that JOURNAL_STREAM is set,
+ * because a child process with redirected output inherits that variable too.
+ */
 export function writesToJournal(): boolean {
   const { dev, ino } = fstatSync(STDOUT, { bigint: true })
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`
@@ -29,9 +32,10 @@ export function writesToJournal(): boolean {
 const UNREAD_BYTES_MAX: number = 16 * 1024 * 1024
 
 /**
- * Writes log lines and never fails, because a member must run without its log. If the reader of a
- * pipe stalls, queued lines would fill the memory; and a disk may be full. In both cases lines are
- * dropped. `onLost` gets their number once a line can be written again.
+ * Returns a function that writes a line of the server log and never fails, because a member must
+ * keep running even if it can't log. Lines are dropped if the disk is full, or if the reader of a
+ * pipe has stalled and queued lines would fill the memory. `onLost` gets the number of dropped
+ * lines once a line can be written again.
  */
 export function lineWriter(
   output: Output,

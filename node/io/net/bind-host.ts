@@ -4,10 +4,11 @@ import { countNewConnection } from '../clock.ts'
 import { IP_STACK, resolveMember } from './member-lookup.ts'
 
 /**
- * The host for `listen` of node:net. Undefined means all addresses, also of IPv6, as Java does for
- * 0.0.0.0. If a name such as localhost has addresses of both kinds, Java listens on the first IPv4
- * address, and other members connect to that. A name that was resolved once needs no DNS later,
- * when a newly elected leader opens its port. Rejects if the name does not exist.
+ * Returns the `host` option for `listen` of node:net. For 0.0.0.0 it returns undefined, which means
+ * all IPv4 and IPv6 addresses, as in Java. For a name with both kinds of address, such as
+ * localhost, it returns the first IPv4 address. Java listens there too, and other members connect
+ * there. Resolved names are cached, so a newly elected leader can open its port without DNS.
+ * Rejects if the name doesn't exist.
  */
 export async function bindHost(host: string): Promise<string | undefined> {
   if (IP_STACK.isIpv4Only && isAnyHost(host)) return ANY_HOST
@@ -20,7 +21,8 @@ export async function bindHost(host: string): Promise<string | undefined> {
 export function bind(server: Server, options: ListenOptions): Promise<number> {
   server.on('connection', countNewConnection)
   return new Promise((resolve, reject) => {
-    // The listener stays: a later failure to accept a socket must not stop the process.
+    // Keep this error listener after the port is bound, so that a later failure to accept a socket
+    // doesn't stop the process.
     server.on('error', reject)
     server.listen(options, () => resolve((server.address() as AddressInfo).port))
   })

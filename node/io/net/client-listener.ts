@@ -97,7 +97,7 @@ export class ClientListener {
     const onPlain = (socket: Socket): void => this.#take(member, listener, socket, socket)
     if (options.tls === undefined) return onPlain
     const secure: Listener = { secure: true }
-    // Only the TCP socket below a TLS socket can send a reset.
+    // Remember the TCP socket under each TLS socket, because only the TCP socket can send a reset.
     const below = new Map<string, Socket>()
     const handshakes = new HandshakeQueue()
     const take = options.tls({
@@ -109,7 +109,8 @@ export class ClientListener {
     })
     const port: Listener = { secure: true }
     return socket => {
-      // Also limits silent clients and handshakes.
+      // Count the connection before its handshake, so that the limits also cover silent clients and
+      // unfinished handshakes.
       const address = addressOf(socket)
       const { connections } = member.pipeline.limits
       if (!connections.admits(port, address)) {
@@ -162,7 +163,8 @@ export function serveClient(
     countRead(chunk.length)
   })
   transport.onDrained = () => pipeline.drained(connection)
-  // Requests that arrived before the end may still be queued.
+  // Keep our side open when the client closes its side, because its earlier requests may still be
+  // queued.
   socket.allowHalfOpen = true
   socket.on('end', () => {
     if (!connection.isOpen) return

@@ -1,13 +1,14 @@
 /**
- * Counts file descriptors. Without a free file descriptor, the next log file could not be opened,
- * and the member would have to stop. So connections to any port must leave some free.
+ * Counts file descriptors. Without a free file descriptor, the next transaction log could not be
+ * opened, and the member would have to stop. So connections to any port must leave some free.
  */
 import type { Socket } from 'node:net'
 import { maxDescriptors } from '../process/system-info.ts'
 
 /**
  * Descriptors that each kind of connection must leave free. The process itself uses 30 to 40.
- * Clients also leave descriptors for probes and monitoring, and those leave some for other members.
+ * Client connections are refused first, so that probes and monitoring can still connect over HTTP.
+ * HTTP connections are refused next, so that other members can still connect.
  */
 export const LEFT_BY = { clients: 96, http: 80, members: 64 } as const
 

@@ -15,7 +15,8 @@ export class HandshakeQueue {
     const begin = this.#waiting.shift()
     this.#isRoundUsed = begin !== undefined
     if (begin === undefined) return
-    // Like a connection in the backlog, each handshake needs a round of its own.
+    // Report this like a newly accepted connection, because waiting handshakes also need one round
+    // of the event loop each.
     countNewConnection()
     setImmediate(this.#beginNext)
     begin()

@@ -38,7 +38,7 @@ export function resolveMember(name: string): Promise<readonly string[]> {
   })
 }
 
-/** The `lookup` option for a socket that is opened to a name, as the archiver's is. */
+/** The `lookup` option for sockets that connect to a host name, such as the archiver's socket. */
 export const lookupMember: LookupFunction = (name, { all }, callback) => {
   resolveMember(name).then(
     ips => {

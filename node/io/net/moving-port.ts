@@ -1,4 +1,7 @@
-/** A port that follows the configuration. Connected clients stay connected. */
+/**
+ * A listening port that moves when its configured address changes. Connected clients stay
+ * connected.
+ */
 import type { Log } from '../../../lib/base/ports.ts'
 import {
   type HostPort,
@@ -30,7 +33,10 @@ export class MovingPort {
   /** Earlier addresses, which may still have connections. */
   readonly #former: Listening[] = []
   #current: Listening | undefined
-  /** The address of `#current`. It differs from `#address` until that one can be bound. */
+  /**
+   * The address at which `#current` listens. During a move it differs from `#address`, until the
+   * new address has been bound.
+   */
   #bound: HostPort | undefined
   #address: HostPort | undefined
   /** Number of the latest move. Pending work of earlier moves is ignored. */
@@ -70,7 +76,8 @@ export class MovingPort {
     this.#address = address
     const move = ++this.#moves
     if (isSameHostPort(this.#bound, address)) return
-    // A wildcard and one of its addresses cannot be bound together.
+    // Release the port first if its number stays the same. A port can't be bound on a wildcard
+    // address and on a specific address at once.
     if (address.port === this.#bound?.port) this.#leave()
     this.#bind(move, address, true)
   }
@@ -108,7 +115,7 @@ export class MovingPort {
       (error: unknown) => {
         if (isVoid()) return
         const { host, port } = address
-        // The network of this address may be down for long, so report it only once.
+        // The network for this address may be down for a long time, so log only the first failure.
         if (isFirst) log.error('a port cannot be bound', { name, host, port, error: String(error) })
         setTimeout(() => {
           if (!isVoid()) this.#bind(move, address, false)
@@ -119,8 +126,8 @@ export class MovingPort {
 }
 
 /**
- * The client port follows the member's own line in a configuration that has come into force
- * (quorum.md "Activating a configuration").
+ * Moves the client port to the address in the member's own `server.N` line, when a new
+ * configuration comes into force (quorum.md "Activating a configuration").
  */
 export function followOwnLine(port: MovingPort, membership: Membership, me: PeerId): void {
   const wanted = memberOf(membership, me)?.clientAddress

@@ -3,18 +3,18 @@ import { collectYoung } from '../process/garbage.ts'
 
 /**
  * How many bytes are read between two collections. Node.js allocates a buffer for each read from a
- * socket, and a write is copied into one or two more. V8 lets 64 MB and more of them die before it
- * collects, and glibc keeps that memory.
+ * socket, and a write is copied into one or two more. V8 lets 64 MB or more of such garbage pile up
+ * before it collects, and glibc doesn't return that memory to the system.
  *
- * With a smaller value, the writes in flight would survive two collections, and stay until a full
- * one.
+ * With a smaller value, the writes in flight would survive two collections, move to the old
+ * generation, and stay there until a full collection.
  */
 const COLLECTED_EVERY_BYTES: number = 4 << 20
 
 /**
- * How many sockets close between two collections. In Node.js a socket survives young collections
- * even after it has closed. V8 would copy thousands at once, and all clients would wait tens of
- * milliseconds.
+ * How many sockets are accepted between two collections. In Node.js a socket survives young
+ * collections even after it has closed. If collections were rarer, V8 would copy thousands at once,
+ * and all clients would wait tens of milliseconds.
  */
 const COLLECTED_EVERY_SOCKETS = 128
 

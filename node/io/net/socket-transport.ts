@@ -7,13 +7,15 @@ import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000
 /**
- * For each queued piece, a socket needs a few hundred bytes more, which exceeds the size of a
- * notification. So short pieces that have to wait are copied into one buffer.
+ * The size of the buffer in which short pieces of output are gathered while they wait. A socket
+ * needs a few hundred extra bytes for each queued piece, which is more than a whole watch
+ * notification.
  */
 const GATHERED_BYTES = 16 << 10
 /**
- * Node.js encrypts each write into one buffer, and keeps that until the connection ends. Without
- * this limit, 300 clients that have once read 900 kB would hold 270 MB.
+ * The size limit for one write to a TLS socket. Node.js encrypts each write into one buffer, and
+ * keeps that buffer until the connection ends. Without this limit, 300 clients that have once read
+ * 900 kB would hold 270 MB.
  */
 export const TLS_WRITE_MAX_BYTES: number = 63 << 10
 
@@ -28,8 +30,8 @@ export class SocketTransport implements Transport {
   #gatheredBytes = 0
   readonly #writeMaxBytes: number
   /**
-   * The output that is being written slice by slice. It is kept here because the socket would join
-   * everything in its own queue.
+   * The output that is being written slice by slice. We queue it here, because the socket would
+   * merge everything in its own queue into one large write.
    */
   #backlog: Buffer[] | undefined = undefined
   #backlogBytes = 0
@@ -50,7 +52,8 @@ export class SocketTransport implements Transport {
   send(bytes: Uint8Array, length: number): boolean {
     const socket = this.#socket
     if (!socket.writable) return true
-    // Only in these states does an event follow that passes the gathered bytes on.
+    // Gather bytes only while waiting for 'drain' or for the backlog. Otherwise no later event
+    // would send the gathered bytes.
     if ((socket.writableNeedDrain || this.#backlog !== undefined) && length < GATHERED_BYTES) {
       this.#gather(bytes, length)
       return true
@@ -58,7 +61,8 @@ export class SocketTransport implements Transport {
     this.#passOn()
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
     if (socket.writableLength > 0 && length < Math.max(GATHERED_BYTES, bytes.length / 2)) {
-      // It has to wait, and a copy needs less memory than the whole buffer.
+      // The bytes have to wait in the socket's queue. Copy them, because a view would keep the
+      // whole buffer in memory.
       this.#write(Buffer.from(view))
       return true
     }
@@ -134,8 +138,8 @@ export class SocketTransport implements Transport {
       this.#backlogBytes += bytes.length
       if (!isSlicing) this.#writeBacklog(this.#writeMaxBytes)
     } else if (queuedBytes >= SMALL_OUTPUT_BYTES) {
-      // When memory is short, a connection may wait with too little output to cause a 'drain'
-      // event, so use a callback.
+      // Use a callback to learn when the bytes are sent. When memory is short, a connection may
+      // have to wait for output that is too small to cause a 'drain' event.
       socket.write(bytes, this.#written)
     } else socket.write(bytes)
   }

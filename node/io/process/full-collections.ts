@@ -4,23 +4,23 @@ import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { collectAll, isHeapSmall } from './garbage.ts'
 
 /**
- * The memory limit from which collections are made rarer. With less memory, the extra garbage might
- * not fit next to the tree.
+ * Collections are made rarer only if the memory limit is at least this. With less memory, the extra
+ * garbage might not fit next to the tree.
  */
 const SPARE_FROM_BYTES: number = 1 << 30
 /** A tree must have shrunk by at least this much to be worth the pause of a collection. */
 const MUCH_DELETED_BYTES: number = 32 << 20
 const PERIOD_MS = 1000
 
-/** By how many percent the heap may grow until the next collection. */
+/** How much the heap may grow before the next full collection, in percent. */
 const Growth = { loading: 1000, smallHeap: 300, asV8Decides: 0 } as const
 
 /**
  * Makes V8 collect less often. The tree and the buffers of sockets lie outside the heap, but V8
- * counts them as its growth, and a small heap may grow by only 8 MB. So a busy member would collect
- * several times a second and free almost nothing, for a tenth of its CPU time.
+ * counts them as growth of the heap, and a small heap may grow by only 8 MB. So a busy member would
+ * collect several times a second and spend a tenth of its CPU time on freeing almost nothing.
  *
- * Call this before a tree is loaded, and the returned function afterwards.
+ * Call this function before the tree is loaded, and call the function that it returns afterwards.
  */
 export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>): () => void {
   if (limitBytes < SPARE_FROM_BYTES) return () => undefined
@@ -39,8 +39,9 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
 }
 
 /**
- * Collects once when the tree has lost half of its size and has stopped shrinking. V8 would keep
- * the heap that it needed for the deletions, and an idle member would never collect again.
+ * Runs one full collection when the tree has lost half of its size and has stopped shrinking.
+ * Otherwise V8 would keep the heap that it needed for the deletions, and an idle member would never
+ * collect again.
  */
 export function collectAfterDeletions(
   treeBytes: () => number,

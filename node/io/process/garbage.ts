@@ -1,6 +1,7 @@
 /**
- * Lets the member trigger garbage collections itself. V8 schedules them by the size of its own
- * heap, and ignores the C library, which never returns the peak memory that dead buffers have used.
+ * Lets the member trigger garbage collections itself. V8 schedules collections only by the size of
+ * its own heap. Dead buffers pile up outside that heap in the meantime, and the C library never
+ * returns their peak memory to the system.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -13,7 +14,7 @@ const SMALL_HEAP_BYTES: number = 32 << 20
 
 let collector: NodeJS.GCFunction | undefined = globalThis.gc
 
-/** Frees the objects and buffers that have died young. Takes about a millisecond. */
+/** Collects the young generation, including its buffers. Takes about a millisecond. */
 export function collectYoung(): void {
   collect({ type: 'minor' })
 }
@@ -35,7 +36,10 @@ export function isHeapSmall(): boolean {
 
 let mayYoungGrow = true
 
-/** Lets the space of young objects grow only while it is smaller than this. Call it regularly. */
+/**
+ * Stops V8's young generation from growing once it has reached `maxBytes`. Call this function
+ * regularly.
+ */
 export function limitYoung(maxBytes: number): void {
   const young = getHeapSpaceStatistics().find(space => space.space_name === 'new_space')
   const mayGrow = (young?.space_size ?? 0) < maxBytes

@@ -47,7 +47,7 @@ export async function handOver({ admins, to, auth, print }: HandOverRequest): Pr
   for (const admin of admins) {
     const answer = await ask(admin, `hand_over${query}`, auth)
     if (answer?.status === 200) return awaitChange(admins, before, print)
-    // Followers refuse. The leader may be a later entry of the list.
+    // Followers refuse the command, so keep going. The leader may come later in the list.
     const refusal = answer === undefined ? NOT_LEADING : String(answer.body['error'])
     if (refusal !== NOT_LEADING) problem = refusal
   }

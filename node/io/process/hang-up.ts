@@ -2,9 +2,9 @@
 import { isatty } from 'node:tty'
 
 /**
- * Node.js does not keep the setting of `nohup` to ignore this signal, and would end without a
- * message. A process that was started with `nohup` or by a service manager has no terminal, so it
- * ignores the signal here.
+ * Calls `stop` at SIGHUP, but only if the process has a terminal. `nohup` makes a process ignore
+ * the signal, but Node.js resets that setting, and would exit without a message. A process started
+ * by `nohup` or a service manager has no terminal, so we ignore the signal for it.
  */
 export function onHangUp(stop: () => void): void {
   const hasTerminal = [0, 1, 2].some(file => isatty(file))

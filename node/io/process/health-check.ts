@@ -16,9 +16,10 @@ const TIMEOUT_MS = 3000
 
 /**
  * Checks the member that `args` and the environment configure. Returns undefined if it serves in a
- * quorum, and otherwise the problem. If its AdminServer does not confirm that, the client port is
- * checked, since a member keeps running when another program uses its AdminServer's port. If the
- * port demands client certificates, a running process counts as healthy.
+ * quorum, and otherwise the problem. If the AdminServer doesn't confirm that the member serves, we
+ * check the client port too. The member may be running without its AdminServer, because another
+ * program has taken that port. If there is no plaintext client port and the AdminServer demands
+ * client certificates, a running process counts as healthy.
  */
 export async function healthProblem(
   args: readonly string[],
@@ -61,8 +62,9 @@ export async function memberArguments(program: string): Promise<readonly string[
 }
 
 /**
- * The arguments of this container's member. It is the first process there, or part of the command
- * line of an init process (`docker run --init`). Outside a container, this returns nothing.
+ * The arguments of this container's member. The member is either the container's first process, or
+ * appears in the command line of an init process (`docker run --init`). Outside a container, this
+ * returns nothing.
  */
 export function containerArguments(
   program: string,
@@ -76,7 +78,8 @@ export function containerArguments(
   }
   const place = words.findIndex(word => basename(word) === basename(program))
   const args = place === -1 ? [] : words.slice(place + 1)
-  // An init process keeps the command line of a program that has taken the member's place.
+  // If the member's process has replaced itself with another program, the init process still shows
+  // the original command line. Those arguments aren't a member's.
   const [first = ''] = args
   return STARTERS.has(first) || programNamed(first) === undefined ? args : []
 }

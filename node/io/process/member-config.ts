@@ -29,8 +29,8 @@ import { userHome, userName } from './system-info.ts'
 export interface MemberSettings {
   readonly config: Config
   /**
-   * True if the member was started with `npm start`. If a port is taken, it then uses the next one
-   * and prints it.
+   * True if the member was started with `npm start`. If a port is taken, such a member uses the
+   * next free port and prints its number.
    */
   readonly isLaptop: boolean
   /** The log level, if it differs from ZK_LOG_LEVEL. */
@@ -111,8 +111,8 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   const findings = new Findings()
   const variables = new BitnamiVariables(environment, reader(findings), findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
-  // Charts set ERROR by default, but a member that needs an administrator's decision reports that
-  // as a warning.
+  // Helm charts set ERROR by default. We use `warn` instead, because a member that needs an
+  // administrator's decision says so in a warning.
   return level === 'error' ? 'warn' : level
 }
 

@@ -12,8 +12,8 @@ import { anonymousBytes, maxMemoryBytes } from './process-memory.ts'
  */
 const PERIOD_MS = 1000
 /**
- * Two shares of the limit. The member warns at the first, and warns again only after usage has
- * fallen below the second.
+ * FULL and LOW_USAGE are shares of the memory limit. The member warns when usage reaches FULL, and
+ * warns again only after usage has been below LOW_USAGE.
  */
 const FULL = 0.9
 const LOW_USAGE = 0.8

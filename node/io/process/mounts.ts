@@ -1,7 +1,8 @@
 /**
  * A disk with the option `nofail` or `_netdev` may be mounted after the member has been started.
- * Until then its mount point is an empty folder, where a server would begin a new tree, which the
- * mount then hides. So a start waits for the disks that this machine is configured to mount.
+ * Until then its mount point is an empty folder, in which a server would start a new, empty tree.
+ * The mount would later hide those files. So a start waits for the disks that this machine is
+ * configured to mount.
  */
 import { readdirSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -23,7 +24,10 @@ interface Mount {
   readonly source: string
 }
 
-/** Returns whether the disks have appeared in time. `args` are those of the start. */
+/**
+ * Waits for the disks of zoo.cfg and of the data to be mounted, and returns whether that happened
+ * in time. `args` are the member's command line arguments.
+ */
 export async function awaitMounts(args: readonly string[]): Promise<boolean> {
   const endMs = performance.now() + WAIT_MS
   let problem = mountProblem(args)
@@ -38,8 +42,8 @@ export async function awaitMounts(args: readonly string[]): Promise<boolean> {
 }
 
 /**
- * Describes a disk of zoo.cfg or of the data that isn't mounted. Undefined if there is none. Tests
- * pass another `root`.
+ * Returns a message if the disk for zoo.cfg or for the data isn't mounted, and otherwise undefined.
+ * Tests pass another `root`.
  */
 export function mountProblem(args: readonly string[], root: string = '/'): string | undefined {
   const absent = absentMounts(root)
@@ -93,8 +97,8 @@ function pointsIn(table: string): readonly string[] {
 }
 
 /**
- * The paths of zoo.cfg and of the data. They are read directly, because the whole configuration
- * includes `myid` from the data disk.
+ * The paths of zoo.cfg and of the data. We read only these keys from zoo.cfg, because loading the
+ * whole configuration needs `myid`, which is on the data disk.
  */
 function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
   if (dataDir !== undefined) return [join(dataDir, 'version-2')]
@@ -104,7 +108,7 @@ function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
     const folders = ['dataDir', 'dataLogDir'].flatMap(key => entries.get(key)?.trim() ?? [])
     return [zooCfg, ...folders.map(folder => join(folder, 'version-2'))]
   } catch {
-    // Loading the configuration reports this.
+    // Ignore an unreadable zoo.cfg here. The error is reported when the configuration is loaded.
     return [zooCfg]
   }
 }

@@ -25,7 +25,7 @@ export interface OwnPorts {
 /**
  * Reads the ports of the local member. A monitoring user can often read zoo.cfg, but neither `myid`
  * nor the JAAS file. The client ports then come from zoo.cfg alone. Throws like `readMemberConfig`
- * if that file leaves them open.
+ * if zoo.cfg alone doesn't determine them.
  */
 export function ownPorts(
   args: readonly string[],
@@ -47,7 +47,10 @@ export function ownPorts(
   }
 }
 
-/** The address in the keys, or else the one that all server lines have in common. */
+/**
+ * Returns the address that `key` and its `…Address` key configure. Without them, returns the client
+ * address that all `server.N` lines have in common.
+ */
 function addressOf(
   entries: ReadonlyMap<string, string>,
   key: 'clientPort' | 'secureClientPort',

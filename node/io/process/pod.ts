@@ -14,7 +14,10 @@ import { writeWhole } from '../disk/whole-file.ts'
 import { writeAccessProblem } from '../disk/write-access.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 
-/** A file on a log volume. It shows that the volume belongs to this member's data. */
+/**
+ * The name of a marker file on the transaction log volume. It shows that the volume belongs with
+ * this member's data volume.
+ */
 const LOG_MARK = 'zkcluster-member'
 
 export interface PodPaths {
@@ -42,7 +45,7 @@ export interface PreparedPod {
   readonly configPath: string
   /** Settings that the member re-reads. */
   readonly settingsPath: string
-  /** Set if the member started during a migration, to the domain of the new members. */
+  /** The domain of the new members. It is set only if this member started during a migration. */
   readonly migrating?: string
 }
 
@@ -81,7 +84,7 @@ function refuse(reason: string, code: number): never {
   process.exit(code)
 }
 
-/** The folders that a member writes. `volume` is where the volume of the data is mounted. */
+/** The folders that a member writes to. `volume` is the mount point of the data volume. */
 function foldersOf(volume: string, { data, log }: PodPaths, hasLog: boolean): readonly string[] {
   const roots = [existsSync(data) ? data : volume, ...(hasLog ? [log] : [])]
   return [...roots.flatMap(root => [root, join(root, 'version-2')]), join(data, 'conf')]
@@ -119,7 +122,8 @@ function readDisk(volume: string, paths: PodPaths, hasLog: boolean): PodDisk {
     dynamicCfg: readDynamic(paths.data, zooCfg),
     hasData: hasFiles(join(paths.data, 'version-2')),
     epoch: readNumber(join(paths.data, 'version-2', EPOCH_FILES.current)),
-    // Without a prepared data disk, an unmarked log volume is not a lost log.
+    // A missing marker means that the transaction log is lost, but only if the data volume has been
+    // prepared. On a new member, no marker has been written yet.
     isLogLost: hasLog && myid !== undefined && zooCfg !== undefined && !isMarked,
     wipedAt: read(join(paths.data, 'conf', 'wiped-at'))?.trim(),
     restored: read(join(paths.data, 'conf', 'restored'))?.trim(),
@@ -166,14 +170,16 @@ function begin(
   if (start.isCopy) {
     process.stdout.write('the disk is that of another ensemble: only its data is kept\n')
     if (start.epoch !== undefined) forgetEnsemble(join(paths.data, 'version-2'), start.epoch)
-    // Keep the member list until the new zoo.cfg replaces it, so that the disk is still recognised
-    // as a copy after a crash.
+    // Keep the old zoo.cfg and its dynamic files until the new zoo.cfg is written. If the member
+    // crashes before that, their member list still shows that this disk is a copy from another
+    // ensemble.
     const others = list(conf).filter(name => !/^zoo\.cfg(\.dynamic\.[0-9a-f]+)?$/.test(name))
     for (const name of others) rmSync(join(conf, name), { recursive: true })
   }
   makeDirs(conf)
   if (start.wipe !== undefined) write(join(conf, 'wiped-at'), `${start.wipe.version}\n`)
-  // Written before the configuration: a disk with a configuration but no mark has lost its log.
+  // Write the marker before zoo.cfg. Otherwise a crash in between would leave a configuration
+  // without a marker, which means that the transaction log is lost.
   if (hasLog) write(join(paths.log, LOG_MARK), `${start.id}\n`)
   const configPath = join(conf, 'zoo.cfg')
   write(configPath, start.zooCfg)
@@ -183,9 +189,11 @@ function begin(
   if (start.initialize) {
     write(join(hasLog ? paths.log : paths.data, 'initialize'), '')
   }
-  // Written after all files above: an id means that the disk is completely prepared.
+  // Write `myid` after all the files above, because its presence means that the disk is completely
+  // prepared.
   write(join(paths.data, 'myid'), `${start.id}\n`)
-  // Write this last, because until then the preparation of a restored disk starts over.
+  // Write this file last. If the member crashes before it exists, the next start prepares the
+  // restored disk again.
   if (start.restored !== undefined) {
     write(join(conf, 'restored'), `${start.restored}\n`)
   }
@@ -202,14 +210,15 @@ function write(path: string, text: string): void {
 
 /** Turns the data in `directory` into that of a new ensemble, which begins after `epoch`. */
 function forgetEnsemble(directory: string, epoch: number): void {
-  // Two ensembles with the same identity could not be told apart.
+  // Delete the files that identify the old ensemble. Otherwise the old and the new ensemble
+  // couldn't be told apart.
   for (const name of Object.values(RECORD_FILES)) rmSync(join(directory, name), { force: true })
   writeWhole(join(directory, RESTORED_EPOCH_FILE), String(epoch))
   const accepted = join(directory, EPOCH_FILES.accepted)
   write(accepted, String(Math.max(epoch, readNumber(accepted) ?? 0)))
 }
 
-/** Deletes everything in a directory except the file system's own folder. */
+/** Deletes everything in a directory except `lost+found`. */
 function empty(directory: string): void {
   for (const name of list(directory)) {
     if (name !== 'lost+found') rmSync(join(directory, name), { recursive: true })
@@ -250,8 +259,9 @@ function isAbsent(error: unknown): boolean {
 }
 
 /**
- * Reads the dynamic file that zoo.cfg names. Its path may be outdated on a moved disk, so the file
- * is looked for next to zoo.cfg, or next to `myid` for the first of pravega's servers.
+ * Reads the dynamic file that zoo.cfg names. The path may be outdated if the disk has been moved,
+ * so we look for a file with that name next to zoo.cfg. We also look next to `myid`, which is where
+ * the first server of Pravega's operator keeps it.
  */
 function readDynamic(data: string, zooCfg: string | undefined): string | undefined {
   const name = /^dynamicConfigFile=.*?([^/\n]+)$/m.exec(zooCfg ?? '')?.[1]

@@ -6,13 +6,20 @@ import type { SocketQueues, SystemMemory } from '../../pipeline/memory/system-me
 import { collectAll, collectOld, collectYoung, limitYoung } from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
-/** Garbage is collected once the process has reached this share of its safe size. */
+/**
+ * Garbage is collected once the process has reached this share of `safeBytes`, the size that it can
+ * safely have.
+ */
 const NEAR: number = 7 / 8
-/** The next collection waits until the process has grown by this share, or for a while. */
+/**
+ * The next collection waits until the process has grown by this share of its size. Above the safe
+ * size, it also runs after AGAIN_MS.
+ */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000
 /**
- * Spare pages are worth the slowest kind of collection once they take this share of the safe size.
+ * V8 keeps unused heap pages in a pool, and only the slowest kind of collection releases them. We
+ * run that collection once those pages take this share of the safe size.
  */
 const POOLED: number = 1 / 12
 /** Roughly the share of the limit that V8 would give to young objects if it knew the limit. */
@@ -27,7 +34,7 @@ export function maxMemoryBytes(): number {
 
 export class ProcessMemory implements SystemMemory {
   readonly heapLimitBytes: number = getHeapStatistics().heap_size_limit
-  /** The smallest size since the last full collection. */
+  /** The smallest size of the process since the last full collection. */
   #leastBytes = 0
   #collectedAtMs = 0
   /** The largest heap since V8 has last returned its spare pages. */
@@ -39,7 +46,7 @@ export class ProcessMemory implements SystemMemory {
 
   /**
    * Measures the process, and collects garbage first if it is near the limit. V8 only looks at its
-   * own heap, and doesn't know how little a large tree leaves.
+   * own heap, and doesn't know how little memory is left next to a large tree.
    */
   usedBytes(safeBytes: number): number {
     // V8 may have sized its heap without knowing this limit.
@@ -49,7 +56,8 @@ export class ProcessMemory implements SystemMemory {
     this.#heapMostBytes = Math.max(this.#heapMostBytes, heapBytes())
     if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
     collectOld()
-    // Dead buffers are freed by another thread, for which the next collection waits.
+    // Another thread frees the dead buffers. A second collection waits for that thread, so the
+    // measurement below is accurate.
     collectYoung()
     // V8 keeps the pages of a heap that has shrunk in a pool, where the tree cannot use them.
     if (this.#heapMostBytes - heapBytes() > safeBytes * POOLED && anonymousBytes() > safeBytes) {

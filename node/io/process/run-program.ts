@@ -13,7 +13,8 @@ const NODE_SCRIPT = '#!/usr/bin/env node\n'
 export function runIfProgram([name = '', ...args]: readonly string[]): void {
   const path = programNamed(name)
   if (path === undefined) return
-  // Our own commands also run in a base image without `env`, and need no files.
+  // Run our own commands directly with Node.js, because the base image may have no `env`. They
+  // don't need zoo.cfg or myid.
   const isOurs = headOfExecutable(path) === NODE_SCRIPT
   if (isOurs) replaceProcess(process.execPath, ['node', path, ...args])
   prepareFiles()
@@ -24,13 +25,14 @@ export function runIfProgram([name = '', ...args]: readonly string[]): void {
 export function programNamed(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter)
   const paths = name.includes('/') ? [resolve(name)] : folders.map(each => join(each, name))
-  // The mode alone says little: a zoo.cfg that is mounted from Windows is executable, too.
+  // Check the file's first bytes, not just its mode. A zoo.cfg that is mounted from Windows is
+  // marked executable too.
   return paths.find(path => ['#!', '\x7fELF'].some(mark => headOfExecutable(path).startsWith(mark)))
 }
 
 /**
  * Writes zoo.cfg and myid for a script. Problems are reported but aren't fatal, because the user
- * may be starting a shell to repair them.
+ * may be starting a shell to fix those problems.
  */
 export function prepareFiles(): void {
   try {
@@ -43,12 +45,13 @@ export function prepareFiles(): void {
 /** `argv` begins with the name of the program. */
 export function replaceProcess(path: string, argv: readonly string[]): never {
   if (process.execve === undefined) throw new Error(`${path} cannot be run on ${process.platform}`)
-  // Node.js ignores SIGPIPE, and a program would inherit that. A handled signal gets its default.
+  // Node.js ignores SIGPIPE, and a program would inherit that. Install a handler instead, because
+  // `execve` resets handled signals to their default action.
   process.on('SIGPIPE', () => undefined)
   return process.execve(path, argv, process.env)
 }
 
-/** The first bytes of a file that this user may run, else nothing. */
+/** Returns the first bytes of a file, or '' if this user may not execute it. */
 function headOfExecutable(path: string): string {
   let file: number | undefined
   try {

@@ -11,7 +11,8 @@ export function reportStarted(log: Log): void {
   const warn = (error: unknown): void =>
     log.warn('the start could not be reported to the service manager', { error: String(error) })
   if (systemd) {
-    // systemd listens on a Unix datagram socket, which Node.js cannot open.
+    // Run `systemd-notify`, because systemd listens on a Unix datagram socket, which Node.js can't
+    // open.
     process
       .getBuiltinModule('node:child_process')
       .execFile('systemd-notify', ['--ready'], error => {

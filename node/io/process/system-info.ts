@@ -70,7 +70,8 @@ export function userName(): string {
 /** Number of files and sockets that this process has open. */
 export function openDescriptors(): number | undefined {
   try {
-    // Linux 6.2 and later report the number. Listing ten thousand entries takes 15 ms.
+    // Linux 6.2 and later report the number of open files as the directory's size. That is faster
+    // than listing the directory, which takes 15 ms for ten thousand entries.
     return statSync('/proc/self/fd').size || readdirSync('/proc/self/fd').length
   } catch {
     return undefined

@@ -4,11 +4,11 @@
 export function v8Flags(limitCores: number): readonly string[] {
   return [
     // Few objects survive a young collection here. Waking helper threads costs more than they save
-    // (7 % of the CPU time of a set).
+    // (7% of the CPU time of a `setData`).
     '--no-parallel-scavenge',
-    // While the young generation is small, the writes in flight look long-lived to V8. It would
-    // then put later ones into the old generation, where they keep their parts alive: young
-    // collections would take 20 ms instead of 1.
+    // While the young generation is small, the writes in flight look long-lived to V8. V8 would
+    // then allocate later writes in the old generation, where they keep the young objects that they
+    // refer to alive. Young collections would take 20 ms instead of 1.
     '--no-allocation-site-pretenuring',
     `--invocation-count-for-turbofan=${callsBeforeOptimizing(limitCores)}`,
   ]
@@ -19,8 +19,8 @@ export function v8Flags(limitCores: number): readonly string[] {
  * once for a batch. V8's default of 3,000 calls optimizes that code late, which costs about a tenth
  * of the CPU time of a write in the benchmark.
  *
- * But without a spare core, the compiler's threads use up the quota that clients are waiting for.
- * Early optimization then takes half of the CPU time of a traffic spike.
+ * But without a spare core, the compiler's threads use up the container's CPU quota while clients
+ * are waiting. Early optimization then takes half of the CPU time of a traffic spike.
  */
 function callsBeforeOptimizing(limitCores: number): number {
   return limitCores > 1 ? 500 : 30_000

@@ -47,12 +47,15 @@ const HANDSHAKE_LIMIT_MS = 10_000
 
 const SHY = 'Java shows none that is signed with SHA-1 or by an authority not trusted here'
 const NO_CERTIFICATE = 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE'
-/** OpenSSL's name for errors of the protocol itself. Others concern signatures and keys. */
+/**
+ * The `library` that OpenSSL names in errors of the TLS protocol itself. Errors from its other
+ * libraries concern signatures and keys.
+ */
 const TLS_ITSELF = 'SSL routines'
 const FORGED = 'its certificate is not signed by the authority of that name'
 /**
- * The message for a client that left during the handshake. With TLS 1.3, clients don't report their
- * reason.
+ * The reason that is logged for a client that disconnects during the handshake. With TLS 1.3,
+ * clients don't say why they do.
  */
 const LEFT =
   'it disconnected during the handshake, as clients do that do not trust this certificate'
@@ -108,8 +111,9 @@ class Acceptor {
       rejectUnauthorized: rules.clientAuth === 'need',
       handshakeTimeout: HANDSHAKE_LIMIT_MS,
     })
-    // This is the first event with the socket of a handshake. If OpenSSL does not accept the
-    // certificate, Node.js would close the socket without a reason. Instead, #verify decides.
+    // `keylog` is the first event that gives us the TLS socket during a handshake. We turn off
+    // `rejectUnauthorized` on it, so that #verify decides. Otherwise Node.js would close the socket
+    // without giving a reason if OpenSSL doesn't accept the certificate.
     this.#server.on('keylog', (_line, socket) => {
       Object.assign(socket, { _rejectUnauthorized: false })
     })
@@ -176,10 +180,11 @@ class Acceptor {
    */
   #handshake(socket: Socket, hello: Buffer): void {
     const { options, config } = this.#credentials
-    // Checked here, because no event reports that a port has closed.
+    // Check for renewed certificates at each handshake. We don't subscribe to changes, because no
+    // event would tell us when the port has closed.
     if (this.#options !== options) this.#use(options)
-    // With TLS 1.3, OpenSSL does not request signatures with SHA-1, and Java sends such a
-    // certificate only on request.
+    // Use TLS 1.2 if weak certificates are allowed. With TLS 1.3, OpenSSL doesn't ask for SHA-1
+    // signatures, and Java sends a certificate with such a signature only if it is asked for.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
     this.#server.emit('connection', socket)
@@ -204,7 +209,7 @@ class Acceptor {
 
   /** Passes the connection to its port if the client's certificate is accepted. */
   async #judge(socket: TLSSocket): Promise<void> {
-    // No other listener exists until then.
+    // Handle errors here, because the socket has no other error listener until it is passed on.
     const fail = (): void => void socket.destroy()
     socket.on('error', fail)
     const rejection = await this.#verify(socket)

@@ -26,8 +26,8 @@ type Path = readonly X509Certificate[]
 /** Maximum number of certificates on a path. */
 const LENGTH_MAX = 10
 /**
- * Limit for signature checks of received certificates: a peer could send many with the same
- * name and long keys.
+ * The limit for signature checks on the certificates that a peer has sent. A peer could waste our
+ * CPU time by sending many certificates with the same name and long keys.
  */
 const SIGNATURES_MAX = 30
 
@@ -149,14 +149,18 @@ function usageError(
     return `is not for TLS ${side}s (key usage)`
   }
   for (const [id, { isCritical }] of facts.extensions) {
-    // Only OpenSSL evaluates name constraints, and it did not accept this certificate.
+    // Refuse a certificate with name constraints. Only OpenSSL can evaluate them, and it hasn't
+    // accepted this path.
     const isUnread = id === ExtensionId.nameConstraints || (isCritical && !KNOWN.has(id))
     if (isUnread) return `has an extension that is not understood here (${id})`
   }
   return undefined
 }
 
-/** Whether the certificate allows this role, as far as it limits its use. */
+/**
+ * Whether the certificate's extended key usage allows this role. A certificate without that
+ * extension allows any role.
+ */
 export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
   // In Node.js, `keyUsage` is the extended key usage.
   return (
@@ -167,7 +171,8 @@ export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
 function issuerError(path: Path, at: number): string | undefined {
   const issuer = path[at]!
   const facts = factsOf(issuer)
-  // Old versions had no field for authorities, so a trusted root counts as one.
+  // X.509 before version 3 has no field that marks a CA, so a trusted self-signed certificate of
+  // that kind counts as a CA.
   const isOldRoot = at === path.length - 1 && facts.version < 3 && issuer.subject === issuer.issuer
   if (!issuer.ca && !isOldRoot) return 'is no authority'
   const below = path.slice(1, at).filter(({ subject, issuer: by }) => subject !== by).length

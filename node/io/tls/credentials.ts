@@ -29,7 +29,9 @@ interface Candidate {
   readonly certificate: X509Certificate
   readonly options: SecureContextOptions
   readonly context: SecureContext
-  /** Weakness of the certificate or of its authorities. */
+  /**
+   * Describes a weak key or signature in the certificate or its chain. Undefined if there is none.
+   */
   readonly weakness: string | undefined
 }
 
@@ -45,7 +47,7 @@ export class TlsCredentials {
   #candidates: readonly Candidate[] = []
   #authorities: readonly X509Certificate[] = []
   #peers!: PeerCertificates
-  /** The outdated certificate that was last reported. */
+  /** The certificate that was last logged as expired or not yet valid. */
   #outdated: X509Certificate | undefined
 
   private constructor(config: TlsConfig, prefix: string, log: Log) {
@@ -88,7 +90,10 @@ export class TlsCredentials {
     return this.#authorities
   }
 
-  /** Whether our authorities also certify a client that another check has accepted. */
+  /**
+   * Whether our trust store also accepts the certificate of a client whose handshake was checked
+   * against another trust store.
+   */
   vouchFor(socket: Socket | TLSSocket): boolean {
     return 'encrypted' in socket && this.#peers.isVouchedFor(socket)
   }
@@ -132,8 +137,8 @@ export class TlsCredentials {
   }
 
   /**
-   * Warns if our certificate isn't valid now. Peers refuse it only after the handshake, which looks
-   * like a lost connection here.
+   * Warns if our certificate isn't valid now. Peers refuse it only after the handshake, so on our
+   * side the refusal would only look like a lost connection.
    */
   #warnOfDates(): void {
     const { certificate } = this
@@ -163,7 +168,8 @@ export class TlsCredentials {
       ...protocolOptions(this.config, this.prefix),
       // As in Java, a trusted authority need not be a root.
       allowPartialTrustChain: true,
-      // The client's identity has been checked and must not change.
+      // Forbid renegotiation, because a client's identity must not change after it has been
+      // checked.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
       ...(authorities === undefined ? {} : { ca: [...withStandIns(authorities)] }),
     }
@@ -177,7 +183,8 @@ export class TlsCredentials {
     this.#authorities = authorities ?? []
     const { weakness } = this.#best
     if (weakness === undefined || allowWeakCertificates) return
-    // OpenSSL also presents certificates whose signatures peers do not accept.
+    // Only a warning can reveal this, because OpenSSL presents a certificate even if peers won't
+    // accept its signature.
     const keys = `${this.prefix}*`
     this.#log.warn('peers may refuse the certificate of this member', { keys, reason: weakness })
   }

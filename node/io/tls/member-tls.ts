@@ -40,7 +40,8 @@ export async function loadMemberTls(
   const own = hasClients ? await load(tls.client, 'ssl.') : undefined
   // The AdminServer has no key store of its own.
   const peer = admin.hasTls || hasLinks ? await load(tls.quorum, 'ssl.quorum.') : undefined
-  // Certificates of users and their tools name no host, even if those of members do.
+  // The AdminServer doesn't verify the host names of clients. Certificates of users and their tools
+  // name no host, even if those of members do.
   const clientAuth = admin.needClientAuth ? 'need' : 'none'
   const neededBy = 'admin.needClientAuth=true'
   const adminRules: PeerRules = { clientAuth, clientHostnameVerification: false, neededBy }
@@ -55,8 +56,8 @@ export async function loadMemberTls(
         ...metrics.config,
         neededBy: 'metricsProvider.ssl.need.client.auth=true',
       }),
-    // The authorities of members decide who may connect. The authorities of clients decide which
-    // subjects have permissions.
+    // The trust store for members decides who may connect to the AdminServer. A certificate's
+    // subject gets permissions only if the trust store for clients accepts it too.
     adminSubject: socket => (own?.vouchFor(socket) === true ? peerSubject(socket) : undefined),
     certificate: use =>
       firstToEnd(

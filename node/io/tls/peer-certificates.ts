@@ -23,8 +23,8 @@ interface PeerTrust extends Trust {
 export class PeerCertificates {
   readonly #trust: PeerTrust
   /**
-   * Intermediate authorities of accepted paths. A resumed TLS session contains only the client's
-   * own certificate.
+   * The intermediate CAs from chains that were accepted earlier. We remember them because a resumed
+   * TLS session contains only the client's own certificate.
    */
   readonly #known = new Map<string, X509Certificate>()
 
@@ -39,7 +39,8 @@ export class PeerCertificates {
     const { strength, weakKey, authorities } = this.#trust
     const shown = issuersOf(certificate)
     if (socket.authorized) {
-      // If OpenSSL accepts any strength, it also accepts broken signatures.
+      // When weak certificates are allowed, OpenSSL accepts any strength, even broken signatures.
+      // In that case, apply Java's limits ourselves.
       if (strength !== AS_JAVA) return undefined
       const own = [certificate, ...shown].filter(
         each => !authorities.some(ca => isSameCertificate(ca, each)),
@@ -55,7 +56,10 @@ export class PeerCertificates {
     return rejection + advice
   }
 
-  /** Whether these authorities also certify a client that another check has accepted. */
+  /**
+   * Whether these CAs also accept the certificate of a client whose handshake was checked against
+   * another trust store.
+   */
   isVouchedFor(socket: TLSSocket): boolean {
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return false

@@ -29,9 +29,9 @@ export function serverNameOf(host: string): string {
 }
 
 /**
- * Compares the certificate with the address and the host. If no host is known, `mayAskDns` allows
- * a lookup of the address's names. With a known host, that is not allowed: an impostor would have
- * its own names in DNS.
+ * Compares the certificate with the address and the host. If no host is known, `mayAskDns` allows a
+ * lookup of the address's names. If the host is known, only that name counts. A lookup would let an
+ * impostor pass with a valid certificate for its own name.
  */
 export async function isNamedBy(
   certificate: X509Certificate,
@@ -58,7 +58,7 @@ export async function isNamedBy(
  */
 async function namesOf(ip: string): Promise<ReadonlySet<string>> {
   const [{ hostname }, others] = await Promise.all([
-    // It also needs a port, and returns a name for it.
+    // `lookupService` requires a port, which doesn't matter here.
     lookupService(ip, 0).catch(() => ({ hostname: ip })),
     reverse(ip).catch(() => []),
   ])
@@ -66,8 +66,8 @@ async function namesOf(ip: string): Promise<ReadonlySet<string>> {
 }
 
 /**
- * Whether a name resolves to the address. The owner of an address can give it any name. So the name
- * must also resolve to the address: only the owner of the name controls that.
+ * Whether a name resolves to the address. A reverse lookup isn't enough, because the owner of an
+ * address can give it any name. Only the owner of the name controls which addresses it resolves to.
  */
 async function leadsTo(name: string, ip: string): Promise<boolean> {
   const found = await lookup(name, { all: true }).catch(() => [])

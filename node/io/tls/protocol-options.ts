@@ -14,8 +14,8 @@ type Version = (typeof VERSIONS)[number]
 const ANY_STRENGTH = '@SECLEVEL=0'
 
 /**
- * Java presents a certificate only if its signature algorithm is in this list: the usual ones, and
- * SHA-1 last. By default, OpenSSL omits SHA-1.
+ * The signature algorithms that we announce: the usual ones, and SHA-1 last. Java presents a
+ * certificate only if its algorithm is in this list. By default, OpenSSL omits SHA-1.
  */
 const SIGNATURES = [
   'ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448',
@@ -54,7 +54,8 @@ function versionsOf(
     const key = `${prefix}enabledProtocols`
     throw new StoreError(`${key}=${enabled.join(',')}: expected ${VERSIONS.join(' and ')}`)
   }
-  // For a version without a suite in the list, OpenSSL would use its own suites.
+  // Drop the versions that have no suite in the configured list, because OpenSSL would use its
+  // default suites for them.
   const versions = wanted.filter(
     version => ciphers.length === 0 || ciphers.some(cipher => versionOf(cipher) === version),
   )

@@ -33,7 +33,8 @@ export function secureLinks(
     // An unreachable member is not logged here, because members reconnect all the time.
     socket.once('connect', () => {
       socket.on('error', (error: NodeJS.ErrnoException) => {
-        // A connection that is reset or times out later has no problem with TLS.
+        // If an established connection is reset or times out, that isn't a TLS problem, so don't
+        // log it here.
         if (isReady && error.syscall !== undefined && !error.code?.includes('PROTO')) return
         const { host, port } = address
         warnings.warn('a TLS connection to a member failed', { host, port, error: reasonOf(error) })
@@ -44,13 +45,15 @@ export function secureLinks(
   const port = tlsPort(credentials, log)
   const receiver: LinkSecurity['receiver'] = onReady => {
     const onPlain = (socket: Socket): void => {
-      // The next step would lock out members that still use plaintext.
+      // Warn, because turning off `portUnification` next would lock out members that still use
+      // plaintext.
       if (enabled)
         warnings.warn('a member connected without TLS', { address: socket.remoteAddress })
       onReady(socket)
     }
-    // Members abandon calls that take too long or that they no longer need. A member that doesn't
-    // trust a certificate logs the reason itself.
+    // Don't log disconnects during the handshake. Members abandon connection attempts that take too
+    // long or that they no longer need. A member that doesn't trust a certificate logs the reason
+    // itself.
     return port({
       onSecure: onReady,
       onPlain: portUnification ? onPlain : undefined,

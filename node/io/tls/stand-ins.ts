@@ -1,10 +1,12 @@
 /**
- * Replaces authorities that share a name, for OpenSSL only. OpenSSL would check a signature only
- * with the key of the first one, which fails for certificates of the others. Node.js then ends
- * the handshake if some of the client's messages have not arrived yet. So OpenSSL gets a
- * certificate with the same name and a key that cannot sign. It reports an unknown issuer, but
- * still sends the name to clients, which choose their certificate by it. certificate-path.ts then
- * checks those certificates.
+ * Works around OpenSSL's handling of several CAs with the same name. OpenSSL checks signatures only
+ * with the key of the first such CA, so certificates from the other CAs fail. After that failure,
+ * Node.js ends the handshake if some of the client's messages haven't arrived yet.
+ *
+ * So instead of these CAs, OpenSSL gets one stand-in certificate with their name and a key that
+ * can't sign. OpenSSL then reports an unknown issuer, and certificate-path.ts checks the peer's
+ * certificate. OpenSSL still sends the CA's name to clients, which use it to choose their
+ * certificate.
  */
 import { X509Certificate } from 'node:crypto'
 import { groupBy } from '../../../lib/base/node-20.ts'
@@ -28,7 +30,7 @@ export function withStandIns(authorities: readonly X509Certificate[]): readonly 
   const names = groupBy(authorities, ({ subject }) => subject)
   return [...names.values()].flatMap(group => {
     const keys = new Set(group.map(({ publicKey }) => publicKey.export(AS_TEXT)))
-    // Only OpenSSL evaluates name constraints.
+    // Keep CAs that have name constraints, because only OpenSSL can evaluate those.
     const isLimited = group.some(each => factsOf(each).extensions.has(ExtensionId.nameConstraints))
     return keys.size === 1 || isLimited ? group.map(String) : [String(standInFor(group[0]!))]
   })

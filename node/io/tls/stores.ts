@@ -1,6 +1,7 @@
 /**
- * Reads key and trust stores as PEM. The first bytes show the format, not the file name: since Java
- * 9, keytool writes PKCS12 under any name, and Java reads it as JKS.
+ * Reads key and trust stores as PEM. We detect the format from the first bytes, not from the file
+ * name. Since Java 9, keytool writes PKCS12 whatever the file is called, and Java reads such a file
+ * even if its type is configured as JKS.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
@@ -64,8 +65,9 @@ export async function readKeyStore(store: StoreConfig): Promise<readonly Identit
 }
 
 /**
- * Trusted certificates: all of a PEM file, and in other formats those that keytool calls a
- * trustedCertEntry. Certificates that they signed are trusted too. Rejects with StoreError.
+ * Reads the trusted certificates. In a PEM file, all certificates are trusted. In other formats,
+ * they are those that keytool calls a trustedCertEntry. Certificates that they signed are trusted
+ * too. Rejects with StoreError.
  */
 export async function readTrustStore(store: StoreConfig): Promise<readonly string[]> {
   const { trusted } = await readStore(store, 'trustStore')
@@ -172,7 +174,8 @@ async function readPkcs12(bytes: Buffer, password: string): Promise<Contents> {
       keys.push(key ? pki.privateKeyToPem(key) : pkcs8Pem(raw(bag)))
     }
   }
-  // OpenSSL does not mark trusted certificates.
+  // PKCS12 files from OpenSSL don't mark trusted certificates. So trust all certificates in a file
+  // that has no marks and no keys.
   const isUnmarked = marked.length === 0 && keys.length === 0
   return { keys, certificates, trusted: isUnmarked ? certificates : marked }
 }
