@@ -1,6 +1,7 @@
 /**
- * Lets a member start on a volume of Bitnami's chart or pravega's operator. A member leaves the
- * files where they are, so that the former server can start on them again.
+ * Lets a member start on a volume that was created by Bitnami's chart or pravega's operator. The
+ * member leaves the files where they are, so that the former ZooKeeper server can start on them
+ * again after a rollback.
  */
 
 /** Where Bitnami's image keeps `myid` and `version-2` on its volume. */
@@ -15,9 +16,10 @@ export function dataDirOn(volume: string, adoptFrom: string | undefined): string
 }
 
 /**
- * Returns why a member must not start with the server list that pravega's operator has left, if
- * there is a reason. Pravega's servers keep zoo.cfg in the same place as members, which take only
- * the server list from it. `dynamicCfg` is the content of the file that it names.
+ * Checks the server list that pravega's operator has left on the volume. Returns why a member must
+ * not start with it, or undefined if it may. Pravega's servers keep zoo.cfg in the same place as
+ * our members, and a member takes only the server list from that file. `dynamicCfg` is the content
+ * of the dynamic configuration file that zoo.cfg names.
  */
 export function unusableListReason(
   zooCfg: string,

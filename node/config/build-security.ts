@@ -35,7 +35,8 @@ export function buildAuth(
   const isKerberos = sections.isKerberos(sasl.section)
   return {
     ...auth,
-    // Up to 3.9.5, Apache accepts passwords by default, so working configurations lack this key.
+    // FIPS mode applies only if the key is set explicitly. Up to 3.9.5, Apache accepts SASL
+    // passwords by default, so working configurations don't set this key.
     fipsMode: auth.fipsMode && given.has('fips-mode'),
     digest: {
       ...digest,
@@ -53,7 +54,8 @@ export function buildAuth(
       superUsers: [sasl.superUser, ...sasl.superUsers].filter(user => user !== undefined),
     },
     kerberos: { ...auth.kerberos, rules: isKerberos ? buildRules(read, findings) : [] },
-    // A connection needs only one of the schemes, and any client can get an id of scheme digest.
+    // If SASL is required, ignore the other enforced schemes. A connection needs only one of them,
+    // and any client can get a `digest` id, which would bypass SASL.
     enforce: sasl.isRequired ? { enabled: true, schemes: ['sasl'] } : enforce,
     hasEnsembleScheme: hasProvider(auth, 'Ensemble') || auth.ensembleNames.length > 0,
   }
@@ -69,7 +71,7 @@ function buildRules({ auth: { kerberos } }: ParsedSettings, findings: Findings):
   }
 }
 
-/** Whether an `authProvider.N` names this class of Apache. */
+/** Whether one of the `authProvider.N` keys names Apache's provider class of this kind. */
 export function hasProvider(
   auth: ParsedSettings['auth'],
   kind: 'X509' | 'SASL' | 'Ensemble',
@@ -90,8 +92,8 @@ export function buildTls(
   const isQuorum = side === 'quorum'
   const keys = isQuorum ? read.memberTls : read.tls
   const prefix = isQuorum ? 'ssl.quorum.' : 'ssl.'
-  // Before 3.9.6, Apache's members did not check host names in FIPS mode, so their certificates
-  // may lack them. In that mode the check has to be enabled explicitly.
+  // Before 3.9.6, Apache's members did not check host names in FIPS mode, so their certificates may
+  // not contain host names. In that mode the check has to be enabled explicitly.
   const isLeftOut = isQuorum && read.auth.fipsMode && !given.has('ssl.quorum.hostnameVerification')
   const hostnameVerification = keys.hostnameVerification && !isLeftOut
   return {

@@ -1,4 +1,4 @@
-/** Builds the parts of Config that differ from the values of the tables. */
+/** Builds the parts of Config that aren't simply the values of the keys in `keys/`. */
 import { memberOf } from '../../lib/wire/config-string.ts'
 import { buildMetricsTls, buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'

@@ -1,7 +1,7 @@
 /**
- * The configuration of a member: complete and read-only. Defaults are already applied; a field is
- * `undefined` only where absence has a meaning. Most fields come from the tables in keys/, where
- * they are explained. This file declares the fields that are derived from them.
+ * The configuration of a member: complete and read-only. Defaults are already applied. A field is
+ * `undefined` only if that has a meaning of its own. Most fields come from the tables in keys/,
+ * where they are explained. This file declares the fields that are derived from those keys.
  */
 import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import type { NameRules } from '../../lib/kerberos/names.ts'
@@ -21,7 +21,10 @@ import type { Secret } from './secret.ts'
 export interface Config {
   /** The file that was read, or undefined if the values came from arguments. */
   readonly configPath: string | undefined
-  /** The text of the file with secrets hidden, for `initial_configuration`. Never write it back. */
+  /**
+   * The text of the file with secrets hidden, for `initial_configuration`. Never write this text
+   * back to the file, because the secrets would be lost.
+   */
   readonly configText: string
   /** The directory for snapshots, epoch files and myid, without `version-2`. */
   readonly dataDir: string
@@ -61,7 +64,10 @@ export interface LimitsConfig extends Values<LimitKeys> {
   readonly maxFieldBytes: number
 }
 
-/** `enforce` includes sessionRequireClientSASLAuth, and `sasl.superUsers` includes superUser. */
+/**
+ * The settings for authentication. `enforce` already reflects sessionRequireClientSASLAuth, and
+ * `sasl.superUsers` includes superUser.
+ */
 export type AuthConfig = Values<AuthKeys> & {
   readonly digest: { readonly algorithm: DigestAlgorithm }
   /** The scheme x509 is available if there is a TLS port, or if its provider is configured. */
@@ -72,7 +78,10 @@ export type AuthConfig = Values<AuthKeys> & {
     /** True if the SASL provider is configured, so that ACLs may name SASL users. */
     readonly isInAcls: boolean
   }
-  /** The rules are empty unless clients use Kerberos. */
+  /**
+   * The rules that map Kerberos principals to user names. They are empty unless clients use
+   * Kerberos.
+   */
   readonly kerberos: { readonly rules: NameRules }
   /** Whether the scheme `ensemble` is on. Without `ensembleNames` it accepts any name. */
   readonly hasEnsembleScheme: boolean
@@ -87,14 +96,16 @@ export interface ClientLogins {
   /** The paths to which users are confined. Other users may use the whole tree. */
   readonly subtrees: ReadonlyMap<string, readonly string[]>
   /**
-   * The revision number in the file, from which its writer can tell when the file has taken effect.
+   * The revision number in the JAAS file. The program that writes the file uses it to tell when a
+   * new version has taken effect.
    */
   readonly revision: number | undefined
 }
 
 /**
- * Reads the JAAS file again. Clients and members are read separately, so that a mistake for one
- * doesn't affect the other. Both functions throw ConfigError if their sections are invalid.
+ * Reads the JAAS file again. The sections for clients and for members are read separately, so that
+ * a mistake in one doesn't affect the other. Both functions throw ConfigError if their sections are
+ * invalid.
  */
 export interface JaasFile {
   readClients(readFile: ReadFile): ClientLogins
@@ -146,20 +157,20 @@ export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStor
 
 export interface QuorumConfig extends Values<QuorumKeys> {
   readonly serverId: PeerId
-  /** The role in this member's server line, or `peerType` if it has no line. */
+  /** The role in this member's `server.N` line, or `peerType` if it has no such line. */
   readonly role: MemberRole
-  /** The committed configuration: server lines of zoo.cfg or of the dynamic file. */
+  /** The committed configuration, from the `server.N` lines of zoo.cfg or of the dynamic file. */
   readonly membership: Membership
   /** A proposed configuration that an earlier run left in `<zoo.cfg>.dynamic.next`. */
   readonly lastSeen: Membership | undefined
   /**
-   * True if the server lines are in zoo.cfg itself. The first reconfig then writes the dynamic
-   * file.
+   * True if the `server.N` lines are in zoo.cfg itself, not in a dynamic file. The first reconfig
+   * then writes the dynamic file.
    */
   readonly membershipIsStatic: boolean
   /**
-   * True if another voter is known to hold data, so that this member keeps waiting for it while its
-   * own disk is empty.
+   * True if another voter is known to have data. A member with an empty disk then keeps waiting for
+   * that voter.
    */
   readonly awaitsAllVoters?: boolean
   /** TLS between members. */

@@ -15,16 +15,19 @@ export function dynamicConfigPath(configPath: string, version: bigint): string {
   return `${configPath}.dynamic.${hexDigits(version)}`
 }
 
-/** The file of a proposed configuration until it is committed; it has a version line. */
+/**
+ * The file that holds a proposed configuration until it is committed. It includes a `version` line.
+ */
 export function nextConfigPath(configPath: string): string {
   return `${configPath}.dynamic.next`
 }
 
 /**
- * Returns zoo.cfg as it must be after the server lines have moved to a dynamic file. It has no
- * server, group, weight and peerType lines. It also has no keys for those client addresses that the
- * server line of this member has. Comments are lost, the order of keys is kept. `text` is the
- * content of the file, not Config.configText, which lacks the secrets.
+ * Returns the new text of zoo.cfg after the `server.N` lines have moved to a dynamic file. The
+ * server, group, weight and peerType lines are removed. The keys for a client address are removed
+ * too, if this member's `server.N` line contains that address. Comments are lost, but the order of
+ * keys is kept. `text` must be the content of the file, not Config.configText, which lacks the
+ * secrets.
  */
 export function rewriteZooCfg(
   text: string,

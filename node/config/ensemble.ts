@@ -1,6 +1,6 @@
 /**
- * Reads the members of the ensemble and the id of this one, from server lines, the dynamic
- * configuration file and myid.
+ * Reads the members of the ensemble and this member's id, from the `server.N` lines in zoo.cfg, the
+ * dynamic configuration file and myid.
  */
 
 import {
@@ -54,7 +54,8 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
       : readDynamic(sources, dynamicConfigPath, findings)
   const alone = { membership: filed ?? NO_MEMBERS, lastSeen: undefined, isKept: false, ...own }
   if (configPath === undefined) return alone
-  // With reconfig disabled only zoo.cfg and its files count, as with Apache.
+  // If reconfig is disabled, ignore the copies in the data directory, and use only zoo.cfg and its
+  // dynamic files, as Apache does.
   const paths = read.features.reconfigEnabled ? keptPaths(configPath, dataDir) : undefined
   const kept = paths && readWhole(sources, paths.committed, findings)
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
@@ -62,7 +63,7 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
     .reduce(newerOf, undefined)
   const newest = newerOf(filed, kept) ?? NO_MEMBERS
   const lastSeen = (next?.version ?? 0n) > newest.version ? next : undefined
-  // If the list of zoo.cfg is invalid, that has been reported.
+  // `filed` is undefined if the server list in zoo.cfg is invalid, which has already been reported.
   if (filed === undefined || newest !== kept) return { ...alone, lastSeen }
   const membership = startWithKept(kept, filed, own.serverId, paths!.committed, findings)
   return { membership, lastSeen, isKept: true, ...own }
@@ -105,8 +106,8 @@ function readDynamic(
     findings.problem(`version in ${dynamicConfigPath}: expected a version in the file name only`)
   }
   if (entries.size === 0) {
-    // A crash or a full disk can leave an empty file. By Apache's rules this member would then be
-    // standalone.
+    // A crash or a full disk can leave an empty file. By Apache's rules, the member would then
+    // start as a standalone server, so refuse the file.
     findings.problem(`${dynamicConfigPath} is empty: expected at least one server.N line`)
   }
   const version = versionOfName(dynamicConfigPath)
@@ -120,7 +121,10 @@ function versionOfName(path: string): string | undefined {
   return path.includes('.') && /^[0-9a-fA-F]{1,16}$/.test(suffix) ? suffix : undefined
 }
 
-/** Reads a file that has a version line; undefined if there is no such file. */
+/**
+ * Reads a dynamic configuration file that includes a `version` line. Returns undefined if the file
+ * doesn't exist.
+ */
 function readWhole(sources: Sources, path: string, findings: Findings): Membership | undefined {
   const text = sources.readFile(path)
   if (text === undefined) return undefined
@@ -155,8 +159,8 @@ function readLines(
       return true
     }),
   )
-  // Check the whole only if every line was read. Otherwise unreadable members would also be
-  // reported as missing.
+  // Validate the membership as a whole only if every line could be read. Otherwise the members on
+  // unreadable lines would also be reported as missing.
   return areRead.every(Boolean) ? attempt(findings, () => completeMembership(draft)) : undefined
 }
 
@@ -193,8 +197,8 @@ function readServerId(
     return { ...none, serverId: Number(line) }
   }
   const problem = `${shown(path, line)}: expected one line with a number from 0 to ${PEER_ID_MAX}`
-  // On a standalone member any number is valid, such as -1 from templates, but no other text.
-  // Apache does the same.
+  // A standalone server doesn't need its id, so it accepts any number, such as the -1 that some
+  // templates write. Other text is an error. Apache does the same.
   if (!/^[+-]?\d{1,19}$/.test(line)) findings.problem(problem)
   return { ...none, serverIdProblem: problem }
 }

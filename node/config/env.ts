@@ -21,7 +21,7 @@ interface EnvironmentInput {
   readonly environment: ReadonlyMap<string, string>
   /** System properties that a JVM always has, such as `user.home`. */
   readonly javaProperties: ReadonlyMap<string, string>
-  /** Reads files that exist: a mounted zoo.cfg, the myid of an earlier start. */
+  /** Reads an existing file, such as a mounted zoo.cfg or the myid of an earlier start. */
   readonly readFile: ReadFile
 }
 
@@ -39,9 +39,9 @@ export interface EnvironmentSetup {
 const SERVER_ID = '1'
 
 /**
- * Does the work of the image's entry point, but returns the result as data. An existing zoo.cfg
- * or myid is used as it is, a missing one is generated from the variables. Throws ConfigError
- * with all problems.
+ * Does the work of the image's entry point, but returns the files to create instead of writing
+ * them. An existing zoo.cfg or myid is used as it is, and a missing one is generated from the
+ * variables. Throws ConfigError with all problems.
  */
 export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup {
   const findings = new Findings()
@@ -53,7 +53,8 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
   const { path, text: generated } = layout.zooCfg
   const files = [...layout.files, layout.zooCfg].filter(file => readFile(file.path) === undefined)
   const text = readFile(path) ?? generated
-  // After a restart the file is the one that an earlier start has generated.
+  // Don't warn if the file equals what we would generate, because then an earlier start has written
+  // it from the same variables.
   if (text !== generated) warnIgnored(layout, environment, findings)
   warnUnread(layout, environment, findings)
   const id = serverId(layout, readFile, findings)
@@ -94,8 +95,8 @@ export function checkStart(
 }
 
 /**
- * Returns the myid file to write, unless one exists already. A variable that contradicts the
- * existing file is an error, because two members could get the same id.
+ * Returns the myid file to write, unless one exists already. It is an error if a variable
+ * contradicts the existing file, because two members could end up with the same id.
  */
 function serverId(
   { dataDir, ids }: Layout,
@@ -128,9 +129,10 @@ function warnIgnored(
 }
 
 /**
- * Warns about variables that are meant for other images. If a list of servers were ignored
- * silently, every member would be standalone; if passwords were, every member would be open.
- * Variables that Kubernetes creates for Services called `zoo` or `zookeeper` are not reported.
+ * Warns about variables that are meant for other images. Ignoring them silently would be dangerous:
+ * without its server list, every member would run standalone, and without its passwords, every
+ * member would be open to all. Variables that Kubernetes creates for Services called `zoo` or
+ * `zookeeper` are not reported.
  */
 function warnUnread(layout: Layout, environment: Environment, findings: Findings): void {
   const unread = [...environment]

@@ -1,8 +1,8 @@
 /**
- * The facts about volumes that were moved to a ZkCluster from an Apache ZooKeeper, rather than
- * prepared by one of our pods. Its transaction log may have been on another volume, or its data in
- * another folder. A member would then find nothing, and begin a new ensemble without the
- * acknowledged data.
+ * What a pod finds on volumes that were moved to a ZkCluster from an Apache ZooKeeper, rather than
+ * prepared by one of our pods. That server may have kept its transaction log on another volume, or
+ * its data in another folder. A member would then not find the data, and would begin a new ensemble
+ * without the acknowledged writes.
  */
 export interface ForeignDisk {
   /** Whether `version-2` contains snapshots, and whether it contains transaction logs. */
@@ -11,18 +11,18 @@ export interface ForeignDisk {
    * Whether `version-2` on the log volume contains logs, or undefined if the pod has no log volume.
    */
   readonly hasLogsApart: boolean | undefined
-  /** Another folder `version-2` on one of the volumes. */
+  /** The path of a `version-2` folder in an unexpected place on one of the volumes. */
   readonly elsewhere: string | undefined
   /**
-   * The value of `spec.adoptFrom` with which a member would use `elsewhere`, or '' if it needs that
-   * field to be unset.
+   * The value that `spec.adoptFrom` needs so that the member uses the folder `elsewhere`, or '' if
+   * the field must be unset.
    */
   readonly fitsWith?: '' | 'Bitnami' | undefined
   /** True if `zk restore` has written the snapshot, which therefore needs no log. */
   readonly isFromBackup?: boolean
 }
 
-/** The file beside `version-2` in which `zk restore` says what it has restored. */
+/** The file next to `version-2` in which `zk restore` records what it has restored. */
 export const RESTORED_FROM_FILE = 'restored-from.json'
 
 /**

@@ -10,7 +10,10 @@ import { PROPERTY_PREFIX, UnreadKeys } from './unread-keys.ts'
 
 interface Gathered {
   readonly given: RawSettings
-  /** All system properties that Apache would have now; secrets are hidden. */
+  /**
+   * All system properties that an Apache server would have with this configuration. Secrets are
+   * hidden.
+   */
   readonly properties: ReadonlyMap<string, string>
   /** The same properties, with their secrets. */
   readonly propertyOf: PropertyOf
@@ -66,7 +69,9 @@ export function gather(
   }
 }
 
-/** The name in keys.ts of a system property, or undefined if it isn't one of ours. */
+/**
+ * Returns the name that a system property has in keys.ts, or undefined if it isn't one of our keys.
+ */
 function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): string | undefined {
   const key = findKey(name)
   if (!name.startsWith(PROPERTY_PREFIX)) {
@@ -74,12 +79,13 @@ function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): s
     if (key !== undefined && isProperty(key)) {
       findings.warn(`-D${name} has no effect; write it as -D${PROPERTY_PREFIX}${name}`)
     } else if (name.startsWith(JAVA_STORES)) {
-      // Apache's members trust this store if they have none of their own.
+      // Warn, because Apache's members fall back to this store if none is configured, and ours
+      // don't.
       findings.warn(`-D${name} has no effect; stores are named by ssl.* and ssl.quorum.*`)
     } else if (key === undefined && unread.nearest(name)?.source === 'jvm') {
       findings.warn(`-D${name} has no effect${suggestion(name, unread)}`)
     }
-    // All other properties are Java's own.
+    // Ignore all other properties, which belong to Java itself.
     return undefined
   }
   const own = name.slice(PROPERTY_PREFIX.length)

@@ -1,7 +1,8 @@
 /**
- * Reads the passwords of a running member again. The JAAS file is interpreted with the settings
- * that the member started with, and no other file is read. Other files may have changed since the
- * start, and a problem in one of them must never keep a revoked password valid.
+ * Rereads the JAAS file of a running member, so that passwords can change without a restart. The
+ * JAAS file is interpreted with the settings that the member started with, and no other file is
+ * read. That is deliberate: other files may have changed since the start, and an error in one of
+ * them must never keep a revoked password valid.
  */
 import { buildClientLogins, buildQuorumSasl } from './build-security.ts'
 import type { ClientLogins, JaasFile, QuorumSaslConfig } from './config.ts'

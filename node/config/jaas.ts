@@ -27,7 +27,7 @@ export class JaasError extends Error {
 }
 
 const FLAG = /^(required|requisite|sufficient|optional)$/i
-/** Java also starts a comment at a single slash. */
+/** Matches one token. As in Java, a single slash also starts a comment. */
 const TOKEN =
   /(?<blank>\s+|\/\*[^]*?\*\/|\/(?!\*).*)|"(?<quoted>(?:[^"\\\n]|\\.)*)"|(?<word>[\w.$*\u00a0-\uffff-]+)|(?<sign>[{};=])/y
 
@@ -80,9 +80,9 @@ export class MissingProperty extends Error {
 }
 
 /**
- * Replaces `${name}` with system properties, as Java does: `${/}` is a slash, `${{...}}` stays.
- * Java refuses the whole file if one of them is missing; here only the values that are needed
- * must be complete. Throws MissingProperty.
+ * Replaces `${name}` with the value of a system property, as Java does. `${/}` becomes a slash, and
+ * `${{...}}` is left as it is. Java refuses the whole file if a property is missing, but we expand
+ * only the values that we need. Throws MissingProperty.
  */
 export function expand(text: string, propertyOf: PropertyOf): string {
   return text.replaceAll(

@@ -11,12 +11,15 @@ const JAVA_ONLY: readonly (readonly [string, string])[] = [
   ['JMXPORT', 'there is no JMX; read the metrics from the AdminServer or Prometheus'],
 ]
 
-/** The JVM and `java` read these before the command line. */
+/** The variables that the JVM and the `java` launcher read before the command line. */
 const BEFORE_COMMAND: readonly string[] = ['JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS']
-/** zkServer.sh puts the first two on the command line; the JVM reads the last one after it. */
+/**
+ * The variables that override those above. zkServer.sh puts the first two on the command line, and
+ * the JVM reads the last one after the command line.
+ */
 const FROM_COMMAND: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS', '_JAVA_OPTIONS']
 
-/** CLIENT_JVMFLAGS is for clients: zkCli.sh reads it. */
+/** The variables that cause no warning. We don't use CLIENT_JVMFLAGS, but zkCli.sh does. */
 const READ: ReadonlySet<string> = new Set([...BEFORE_COMMAND, ...FROM_COMMAND, 'CLIENT_JVMFLAGS'])
 /** Matches system properties for a ZooKeeper server, in any variable. */
 const OURS = /(^|[\s"'])-D(zookeeper\.|jute\.|java\.security\.auth\.login\.config)/
@@ -43,7 +46,7 @@ export function systemPropertiesOf(
   takeAll(FROM_COMMAND)
   for (const [variable, text] of environment) {
     if (READ.has(variable) || !OURS.test(text)) continue
-    // A shell or Kubernetes may have expanded it into a variable that is read.
+    // Don't warn if a shell or Kubernetes has expanded this variable into one that we do read.
     if (FROM_COMMAND.some(each => environment.get(each)?.includes(text))) continue
     findings.warn(`${variable} has no effect; -D flags belong in SERVER_JVMFLAGS`)
   }

@@ -1,7 +1,8 @@
 /**
- * The members since the last reconfig, stored beside `myid`. Apache's member has them only in the
- * folder of zoo.cfg, which may be read-only, or new with each container. It then starts with the
- * former members, and may serve without the writes that the present ones have acknowledged.
+ * Keeps a copy of the membership from the last reconfig in the data directory, next to `myid`.
+ * Apache stores it only in the folder of zoo.cfg, which may be read-only, or be recreated with each
+ * container. An Apache server then restarts with the outdated membership, and may serve without the
+ * writes that the current members have acknowledged.
  */
 import {
   hasSameMembers,
@@ -20,8 +21,8 @@ export interface KeptPaths {
 }
 
 /**
- * Returns the paths of these files. Returns undefined if zoo.cfg is inside the data directory,
- * because its dynamic files then last as long as the data.
+ * Returns the paths of the membership files in the data directory. Returns undefined if zoo.cfg is
+ * inside the data directory, because its dynamic files then last as long as the data.
  */
 export function keptPaths(configPath: string, dataDir: string): KeptPaths | undefined {
   const folder = dataDir.replace(/(.)\/+$/, '$1')
@@ -30,8 +31,8 @@ export function keptPaths(configPath: string, dataDir: string): KeptPaths | unde
 }
 
 /**
- * The members that member `me` starts with if `kept`, from `path`, is newer than the list of
- * zoo.cfg.
+ * Returns the membership that member `me` starts with when `kept`, which was read from `path`, is
+ * newer than `filed`, the server list in zoo.cfg.
  */
 export function startWithKept(
   kept: Membership,
@@ -57,23 +58,23 @@ export function startWithKept(
   }
   const own = me === undefined ? undefined : memberOf(filed, me)
   if (own === undefined || memberOf(kept, own.id) !== undefined) return kept
-  // This member has left, or has not joined yet. It starts as an observer, so it has no vote. The
-  // version is one lower, so that the member adopts the configuration of the others as soon as it
-  // meets them.
+  // zoo.cfg lists this member, but the newer membership doesn't, so it has left or has not joined
+  // yet. It starts as an observer, so it has no vote. The version is one lower, so that the member
+  // adopts the configuration of the others as soon as it meets them.
   const observer: Member = { ...own, role: 'observer' }
   const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
   return { ...kept, members, version: kept.version - 1n }
 }
 
 /**
- * Whether both configurations share an address. If not, the data directory may be a copy, and must
- * not join the original's ensemble.
+ * Whether the two configurations have at least one address in common. If not, the data directory
+ * may have been copied from another ensemble, and this member must not join that ensemble.
  */
 function haveCommonPlace(kept: Membership, filed: Membership): boolean {
   const known = placesOf(kept)
   const named = placesOf(filed)
-  // Compose files give a member 0.0.0.0 in its own line, and the first member may have no other
-  // line.
+  // Compose files write 0.0.0.0 in a member's own `server.N` line, and the first member may have no
+  // other line. Then there is no address to compare.
   if (named.length === 0) return filed.members.length > 0
   return named.some(place => known.includes(place))
 }

@@ -1,7 +1,7 @@
 /**
  * Keys of the configuration, and short forms for declaring them. A table is a class whose fields
- * are keys or further tables: the fields of the configuration. `npm run generate` turns the comment
- * of each key into its description in docs/reference/configuration.md.
+ * are keys or nested tables. Its fields become the fields of the configuration. `npm run generate`
+ * turns the comment of each key into its description in docs/reference/configuration.md.
  */
 import type { Secret } from './secret.ts'
 
@@ -35,8 +35,8 @@ export type KeyType =
   | { readonly kind: 'number'; readonly min: number; readonly max: number }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
   /**
-   * `membership` is a line of the ensemble's configuration: lib/wire/config-string.ts reads it. `host`
-   * is an address to listen on.
+   * A `membership` value is a line of the ensemble's configuration, which lib/wire/config-string.ts
+   * parses. `host` is an address to listen on.
    */
   | { readonly kind: 'yesNo' | 'text' | 'host' | 'path' | 'list' | 'secret' | 'membership' }
 
@@ -55,7 +55,7 @@ export interface Key<T = unknown> extends Value<T> {
    * suffix.
    */
   readonly name: string
-  /** The name in the table, which may lack a prefix. */
+  /** The name as it is declared in its table, before `prefixed` adds a prefix such as `ssl.`. */
   readonly declaredAs: string
   readonly source: KeySource
   readonly use: KeyUse
@@ -150,7 +150,7 @@ export function property<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('property', name, value)
 }
 
-/** Declares a system property without the prefix `zookeeper.`. */
+/** Declares a system property whose name doesn't start with `zookeeper.`. */
 export function jvm<T>(name: string, value: Value<T>): Key<T> {
   return keyFrom('jvm', name, value)
 }

@@ -82,7 +82,7 @@ export function findKey(name: string): Key | undefined {
   })
 }
 
-/** The most edits between a name and the known key that a warning suggests. */
+/** The largest edit distance at which a warning suggests a known key for an unknown name. */
 const SUGGESTION_EDITS_MAX = 4
 
 /** The known key that is most similar to `name`; undefined if none is similar. */

@@ -20,27 +20,33 @@ export interface MemoryShares {
    */
   readonly reserveBytes: number
   /**
-   * The memory that sessions, connections, watches, requests and replies have even if the tree is
-   * full.
+   * The memory that is guaranteed for sessions, connections, watches, requests and replies, even if
+   * the tree is full.
    */
   readonly clientBytes: number
   /**
-   * The memory for transactions that are kept for learners. The output of one turn may use the same
-   * amount.
+   * The memory for transactions that are kept for learners. The replies of one turn of the event
+   * loop may use the same amount.
    */
   readonly bufferBytes: number
   /**
-   * The memory for each lane of writes in flight. The leader holds several copies of all members'
-   * lanes.
+   * The memory for the writes in flight in each lane (`pipeline/limits/lanes.ts`). The leader holds
+   * several copies of the writes in all members' lanes.
    */
   readonly laneBytes: number
-  /** The memory for data that a learner hasn't read yet. */
+  /**
+   * The memory for data that the leader has queued for a learner, and that the learner hasn't read
+   * yet.
+   */
   readonly backlogBytes: number
-  /** The process should stay below this. The rest is for mapped code and for sudden needs. */
+  /**
+   * The memory use that the process should stay below. The rest of the limit is for mapped code and
+   * for sudden peaks.
+   */
   readonly safeBytes: number
 }
 
-/** Divides the memory. `systemBytes` is that of the container or machine. */
+/** Divides the memory. `systemBytes` is the memory of the container or machine. */
 export function memoryShares({ limits }: Config, systemBytes: number): MemoryShares {
   const limitBytes = Math.min(limits.memoryBytes || systemBytes, systemBytes)
   const dataBytes = Math.floor(Math.max(limitBytes / 8, ((limitBytes - RUNTIME_BYTES) * 3) / 4))
@@ -48,11 +54,12 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     limitBytes,
     dataBytes,
     reserveBytes: Math.ceil(dataBytes / 16),
-    // The data takes three quarters, and clients half of the rest. The other half is for free
-    // blocks and buffers.
+    // The data gets three quarters of the memory that the runtime leaves, and clients get half of
+    // the rest. The other half is for free blocks and buffers.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
-    // The writes in flight may be committed together, and all clients wait while they are applied.
+    // Keep this small, because the writes in flight may be committed together, and all clients wait
+    // while they are applied.
     laneBytes: Math.floor(Math.min(8 * MIB, limitBytes / 256)),
     backlogBytes: Math.floor(limitBytes / 8),
     safeBytes: Math.floor(

@@ -16,15 +16,18 @@ import {
 export type DiskClass =
   /** The disk is empty, or holds the data of this member. */
   | { readonly is: 'own' }
-  /** The disk is a snapshot of a member of another ensemble, from which this ensemble starts. */
+  /**
+   * The disk is a volume snapshot of a member of another ensemble, and this ensemble starts from
+   * that data.
+   */
   | { readonly is: 'snapshot' }
   /** The disk belongs to a cluster that was copied as a whole. */
   | { readonly is: 'clone' }
   /** The disk is left over from an attempt to create the cluster that never served a client. */
   | { readonly is: 'abandoned' }
   /**
-   * The disk's content must not be used. After erasing it, the member writes `version` to record
-   * why.
+   * The disk's content must not be used. The member erases the disk, and then records `version` on
+   * it, so that it can tell later what it was erased for.
    */
   | { readonly is: 'obsolete'; readonly version: string }
   /** The disk may hold the only copy of some data, so an administrator has to decide. */
@@ -61,8 +64,8 @@ const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
 const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
 
 /**
- * Classifies the disk of a member that was removed from the configuration. It keeps only data that
- * it has received since then.
+ * Classifies the disk of a member that was removed from the configuration at `version`. The member
+ * keeps only data that it has received since its disk was erased for that removal.
  */
 function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
   const isOlder =
@@ -75,7 +78,7 @@ function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: st
   return disk.isLogLost ? LOG_LOST : { is: 'own' }
 }
 
-/** Classifies a disk that the operator hasn't declared outdated. */
+/** Classifies the disk of a member that the operator hasn't listed as removed. */
 function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
   const otherMember = ofOtherMember(world, disk, id)
   if (otherMember !== undefined && world.isVoter) return { is: 'unusable', reason: otherMember }
@@ -109,8 +112,9 @@ function ofOtherMember(
 }
 
 /**
- * Whether the ZkCluster was created over copies of another one's disks, for example in another
- * namespace. The members on the disk are those of the original, which may be alive.
+ * Whether this ZkCluster was created on copies of another ZkCluster's disks, for example in another
+ * namespace. The server list on such a disk names the members of the original, which may still be
+ * running.
  */
 function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
   return (
@@ -126,7 +130,8 @@ function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
  * namespace.
  */
 function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
-  // Old members may have the names of these pods, in another namespace.
+  // Skip this check during a migration, because the old members may have the same names as these
+  // pods, in another namespace.
   if (isMigrating(world)) return undefined
   const { podName, domain } = world
   const namespace = otherNamespace(membersOf(disk), domain)
@@ -137,10 +142,11 @@ function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
 
 /**
  * Whether the disk is from an earlier, abandoned attempt to create the cluster. Such an attempt
- * leaves disks whose configuration names members that may never come. No client has been served
- * yet, so the new creation decides which members take part. The permission alone is not enough,
- * because mounted files may be old. A member that started in this very creation may know of later
- * reconfigurations, which it must not forget.
+ * leaves disks whose configuration names members that may never start. No client has been served
+ * yet, so it is safe to replace that configuration with the new attempt's. The permission for a
+ * first start doesn't prove that the disk is abandoned, because the mounted ConfigMap may be
+ * outdated. So the uid on the disk must differ too. With the same uid, the member has started in
+ * the current attempt, and may know of later reconfigurations that it must not forget.
  */
 function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
   const isKnown = disk.zooCfg !== undefined
@@ -148,9 +154,9 @@ function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): b
 }
 
 /**
- * Returns the reason to refuse a disk whose log has moved. A cluster that is created again over its
- * disks may configure the log volume differently. If the old log stayed behind, acknowledged writes
- * would be lost.
+ * Returns the reason to refuse a disk whose transaction log is not where this pod expects it. That
+ * happens if a cluster is recreated on its old disks, but a separate log volume is added or
+ * removed. The member would then not find its old log, and acknowledged writes would be lost.
  */
 function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
   if (zooCfg === undefined || hasLogVolume({ zooCfg }) === hasLogVolume(world)) return undefined
@@ -160,9 +166,9 @@ function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
 }
 
 /**
- * Returns the reason to refuse the disk of another ZkCluster that had a single voter, and so names
- * no other member. With it this member would form a quorum of its own, and serve other data than
- * its ensemble.
+ * Returns the reason to refuse a disk that belongs to another ZkCluster. If that cluster had a
+ * single voter, the disk names no other member. With such a disk, this member would form a quorum
+ * by itself, and serve different data than the rest of its ensemble.
  */
 function ofOtherCluster(
   { podName, isVoter }: PodWorld,

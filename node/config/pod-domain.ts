@@ -1,12 +1,13 @@
 /**
- * The host names of members in pods: `zk-0.zk-headless.apps.svc.cluster.local`. A backup tool copies
- * disks, ConfigMaps and even pods into another namespace unchanged. Their names then lead to the
- * members of the original.
+ * The host names of members in pods: `zk-0.zk-headless.apps.svc.cluster.local`. A backup tool
+ * copies disks, ConfigMaps and even pods into another namespace unchanged. The host names in those
+ * copies still point to the members of the original.
  */
 
 /**
- * The domain of this pod. `given` comes from its template, which may be a copy. The kubelet writes
- * the pod's full name into /etc/hosts (`hosts`), with the namespace in which it runs.
+ * Returns the real domain of this pod. `given` comes from the pod's template, which may have been
+ * copied from another namespace. So the namespace is taken from `hosts`, the content of /etc/hosts,
+ * where the kubelet writes the pod's full name.
  */
 export function ownDomain(given: string, podName: string, hosts: string): string {
   const [service, , ...rest] = given.split('.')
@@ -16,8 +17,8 @@ export function ownDomain(given: string, podName: string, hosts: string): string
 }
 
 /**
- * Returns the domain of the pods in these server lines if they use the same Service as `domain`,
- * but none of them is in `domain`.
+ * Checks whether these `server.N` lines name pods behind a Service of the same name as in `domain`,
+ * but none in `domain` itself. If so, returns their domain.
  */
 export function otherDomain(lines: string, domain: string): string | undefined {
   const [service] = domain.split('.')

@@ -15,18 +15,24 @@ export interface PodWorld {
    * The part of the host name after the pod's name, such as `zk-headless.apps.svc.cluster.local`.
    */
   readonly domain: string
-  /** zoo.cfg without any server line. */
+  /** The operator's zoo.cfg, without the `server.N` lines. */
   readonly zooCfg: string
-  /** Server lines of the present ensemble. */
+  /** The `server.N` lines of the current ensemble. */
   readonly members: string
-  /** Until when a listed voter may start with an empty disk, in seconds since 1970. */
+  /**
+   * The permission for a first start: until this time, in seconds since 1970, a listed voter may
+   * start with an empty disk.
+   */
   readonly firstStartUntil: number | undefined
   /**
-   * The uid of the ZkCluster that gives this permission. It is undefined if there is no permission,
-   * or it names no uid.
+   * The uid of the ZkCluster that gives the permission in `firstStartUntil`. It is undefined if
+   * there is no such permission, or if the permission names no uid.
    */
   readonly firstStartOf: string | undefined
-  /** A line `id=version` for each removed member, whose older disk has to be wiped. */
+  /**
+   * A line `id=version` for each member that was removed from the configuration. The member must
+   * erase its disk, unless it has already done so for that version.
+   */
   readonly wipe: string
   /** A line `id=ensemble` for each disk that began as a copy of another ensemble's member. */
   readonly restored: string
@@ -37,7 +43,10 @@ export interface PodWorld {
    * inherited no disks.
    */
   readonly createdAt: number | undefined
-  /** During a migration, the domain of the new pods. All other members are old ones. */
+  /**
+   * During a migration, the domain of the new pods. Members outside that domain belong to the old
+   * ensemble.
+   */
   readonly migrating?: string | undefined
   readonly nowSeconds: number
 }
@@ -52,13 +61,16 @@ export interface PodDisk {
   readonly hasData: boolean
   /** The content of `currentEpoch`, if that file exists. */
   readonly epoch?: number | undefined
-  /** True if the log volume isn't the one that belongs to this data. */
+  /** True if the volume for the transaction log isn't the one that belongs to this data volume. */
   readonly isLogLost: boolean
-  /** The version of the last wipe. */
+  /** The version that the member recorded when it last erased this disk (see `PodWorld.wipe`). */
   readonly wipedAt: string | undefined
-  /** The ensemble that has adopted this copy. */
+  /**
+   * If this disk began as a copy of another member's, the ensemble that has since adopted it (see
+   * `PodWorld.restored`).
+   */
   readonly restored: string | undefined
-  /** Uid of the ZkCluster in whose creation the member has taken part. */
+  /** The uid of the ZkCluster during whose creation this member first started. */
   readonly firstStartOf: string | undefined
   /**
    * What another ZooKeeper has left on the disk. It is absent if one of our pods has used the disk
@@ -72,18 +84,21 @@ export function hasLogVolume({ zooCfg }: Pick<PodWorld, 'zooCfg'>): boolean {
   return /^dataLogDir=/m.test(zooCfg)
 }
 
-/** The value after `id=`. */
+/** Returns the value of the line that starts with `id=`. */
 export function lineOf(text: string, id: number): string | undefined {
   const line = text.split('\n').find(each => each.startsWith(`${id}=`))
   return line?.slice(line.indexOf('=') + 1).trim()
 }
 
-/** The text with the server lines that the member has saved. */
+/**
+ * Returns the saved file that has the member's `server.N` lines: the dynamic file if there is one,
+ * and otherwise zoo.cfg.
+ */
 export function membersOf({ zooCfg = '', dynamicCfg = zooCfg }: PodDisk): string {
   return dynamicCfg
 }
 
-/** Whether this pod takes part in a migration. A copy in another namespace does not. */
+/** Whether this pod takes part in a migration. A copy of the pod in another namespace does not. */
 export function isMigrating({ migrating, domain }: PodWorld): boolean {
   return migrating === domain
 }
@@ -93,7 +108,10 @@ export function isFirstStart({ firstStartUntil = 0, nowSeconds }: PodWorld): boo
   return firstStartUntil > nowSeconds
 }
 
-/** Uid of the ZkCluster in whose creation this member takes part now. */
+/**
+ * Returns the uid of the ZkCluster if it is being created now and this member is one of its first
+ * voters.
+ */
 export function presentCreation(world: PodWorld): string | undefined {
   return isFirstStart(world) && world.isVoter ? world.firstStartOf : undefined
 }

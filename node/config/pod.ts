@@ -1,7 +1,7 @@
 /**
- * Decides how a member in a pod of a StatefulSet starts. All facts come from the operator, in two
- * mounted ConfigMaps, and from the disk. There are no look-ups, and neither probes nor hooks
- * decide.
+ * Decides how a member in a pod of a StatefulSet starts. The decision depends only on the disk, and
+ * on two mounted ConfigMaps that the operator writes. It needs no network lookups, and no probe or
+ * lifecycle hook takes part in it.
  */
 
 import { hexDigits, unseenEpoch } from '../../lib/wire/ids.ts'
@@ -77,13 +77,14 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
       return start(world, id, { hasData: false, wipe: { version: found.version } })
     case 'clone':
     case 'abandoned': {
-      // All voters must take the same epoch: one with a later epoch could not follow the leader.
+      // All voters must choose the same epoch, so it is based on the cluster's creation time. A
+      // voter with a later epoch could not follow the leader.
       const epoch = hasData ? epochAt(world.createdAt ?? 0, disk) : undefined
       return start(world, id, { hasData, copy: { epoch, hasVersion: found.is === 'clone' } })
     }
     case 'own': {
-      // No configuration lists a member that only shadows an old ensemble, so it can't start from a
-      // saved one.
+      // During a migration, a new member first follows the old ensemble without being in its
+      // configuration. Its saved configuration doesn't list it then, so it can't start from that.
       const isShadow = isMigrating(world) && !listsVoter(membersOf(disk), id)
       return start(world, id, { hasData, savedCfg: isShadow ? undefined : disk.zooCfg })
     }
@@ -128,8 +129,9 @@ function start(
 }
 
 /**
- * Starts with a copy of another member's disk. The configuration on it names members that may be
- * alive, so it is dropped. Otherwise this member would vote in their ensemble.
+ * Starts from a copy of another member's disk. The configuration on that disk is dropped, because
+ * it names the members of the original ensemble. They may still be running, and this member would
+ * vote in their elections.
  */
 function startRestored(world: PodWorld, disk: PodDisk, id: number): PodStart {
   const epoch = epochAt(world.nowSeconds, disk)
@@ -148,9 +150,9 @@ function epochAt(seconds: number, { epoch = 0 }: PodDisk): number {
 }
 
 /**
- * Returns a version line that is newer than the copied data. The log of a copy holds the
- * reconfigurations of the original. Members ignore them, and with them the original's host names,
- * because their own configuration is newer.
+ * Returns a `version` line for zoo.cfg that is newer than any configuration in the copied data. The
+ * transaction log of a copy still contains the reconfigurations of the original, with its host
+ * names. With the newer version, members ignore those reconfigurations.
  */
 function versionLine(epoch: number | undefined): string {
   return epoch === undefined ? '' : `version=${hexDigits(BigInt(epoch) << 32n)}\n`
@@ -173,16 +175,17 @@ function isAlone({ isEphemeral, members }: PodWorld): boolean {
 }
 
 /**
- * Builds the pod's zoo.cfg. The settings come from the operator. The members are those that this
- * member has saved, or else those of the operator, with this member as an observer. So joining
- * members can never form a quorum of their own.
+ * Builds the pod's zoo.cfg. The settings come from the operator. The server list is the one that
+ * this member has saved, or else the operator's. If the operator's list lacks this member, it is
+ * added as an observer. So joining members can never form a quorum of their own.
  */
 function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string {
   const lines = [world.zooCfg.trimEnd()]
   if (!world.isVoter) lines.push('peerType=observer')
   if (world.isPinned || shadowsAsObserver(world)) lines.push('observer.pinned=true')
   const own = kept === undefined ? [] : membershipOf(kept)
-  // A member that has not joined yet, or an observer, knows less than the operator.
+  // Use the saved list only for a voter that has joined. An observer, or a member that has not
+  // joined yet, knows less than the operator.
   const isOwn = own.some(line => line.startsWith('dynamicConfigFile') || isVoterWithId(line, id))
   if (world.isVoter && isOwn) return `${[...lines, ...own].join('\n')}\n`
   const given = world.members.split('\n').filter(line => line.trim() !== '')
@@ -195,9 +198,9 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
 }
 
 /**
- * Whether a new member shadows the old ensemble as an observer, which costs that ensemble least. A
- * single old voter can give a second vote only to a follower, because it needs that member's
- * acknowledgement for the change.
+ * Whether a new member follows the old ensemble as an observer during a migration, which puts the
+ * least load on that ensemble. With a single old voter, the new member must be a follower instead.
+ * That voter needs the new member's acknowledgement for the reconfig that gives it a vote.
  */
 function shadowsAsObserver({ migrating, members }: PodWorld): boolean {
   return migrating !== undefined && members.split('\n').filter(isVoter).length > 1

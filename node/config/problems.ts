@@ -17,8 +17,8 @@ export class ConfigError extends Error {
 const SHOWN_VALUE_MAX = 200
 
 /**
- * The limits for the number and length of the messages shown. A file that causes more can hardly be
- * a configuration.
+ * The limits for the number and length of the messages shown. A file that causes more messages than
+ * this is probably not a configuration file at all.
  */
 const LISTED_MAX = 200
 const SENTENCE_MAX = 1000

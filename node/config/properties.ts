@@ -44,8 +44,8 @@ interface LogicalLine {
 }
 
 /**
- * Returns a warning if a value ends with what would be a comment in other formats, but isn't one
- * here.
+ * Returns a warning if a value seems to end with a comment. In this format, such text is part of
+ * the value.
  */
 export function commentIn(key: string, value: string): string | undefined {
   const sign = /(?:^\d*|\s)(#|\/\/|;)/.exec(value)?.[1]

@@ -22,7 +22,10 @@ const SUBTREES_PREFIX = 'subtrees_'
 /** Where Java looks for a keytab that the section does not name, on most machines. */
 const DEFAULT_KEYTAB = '/etc/krb5.keytab'
 
-/** The JAAS file of a member. Callers name the key that needs a section, for the messages. */
+/**
+ * The JAAS file of a member. Methods with a parameter `neededBy` take the key that needs the
+ * section, to name it in error messages.
+ */
 export class SaslSections {
   /** The path of the file, or undefined if there is none. */
   readonly path: string | undefined
@@ -59,8 +62,8 @@ export class SaslSections {
   }
 
   /**
-   * Whether the file was read. It is false if there is no file, or if its problem has been
-   * reported.
+   * Whether the file was read. It is false if no file is configured, or if the file is missing or
+   * invalid, which has then been reported.
    */
   get isRead(): boolean {
     return this.#sections !== undefined
@@ -75,12 +78,15 @@ export class SaslSections {
     return this.#sections?.has(section) === true
   }
 
-  /** Whether a section uses Kerberos. For any other module, Apache only reads the options. */
+  /**
+   * Whether a section uses Kerberos. For any other login module, Apache ignores the class and only
+   * reads the options.
+   */
   isKerberos(section: string): boolean {
     return this.#kerberosOptions(section) !== undefined
   }
 
-  /** The keys with which a section for Kerberos accepts tickets. */
+  /** Reads the principal and keytab with which a Kerberos section accepts tickets. */
   serviceOf(section: string): KerberosService | undefined {
     const { principal, keytab } = this.#kerberosOf(section)
     if (principal !== undefined && keytab !== undefined) {
@@ -176,7 +182,8 @@ export class SaslSections {
   }
 
   /**
-   * Reads `username="<name>"` and `password="<password>"`: this member's login at other members.
+   * Reads `username="<name>"` and `password="<password>"`, with which this member logs in to other
+   * members.
    */
   loginOf(section: string, neededBy: string): SaslLogin | undefined {
     const options = this.#optionsOf(section, neededBy)

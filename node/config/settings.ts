@@ -1,4 +1,4 @@
-/** The configured values, and how they are read by the tables of keys.ts. */
+/** Reads the configured values, using the types and defaults in the tables of keys.ts. */
 import { isFamily, isKey, type Key, type KeyType, type Unit, type Values } from './key.ts'
 import { UNUSED_KEYS } from './keys/unused.ts'
 import { findKey } from './keys.ts'
@@ -140,8 +140,8 @@ export class SettingsReader {
   }
 
   /**
-   * Reads a listen address. A template may leave it empty, which must not open the port to other
-   * machines.
+   * Reads a listen address. An empty value, as a template may leave it, means loopback, because it
+   * must not open the port to other machines.
    */
   #host(key: Key, text: string): string | undefined {
     if (this.#given.get(key.name) !== '') return text === '' ? undefined : text
@@ -155,7 +155,7 @@ export class SettingsReader {
   #family(key: Key): readonly string[] {
     const found = new Map<string, string>()
     for (const [name, text] of this.#given) {
-      // Templates leave such values empty.
+      // Skip empty values, which templates often leave for unused keys.
       if (text === '' || findKey(name) !== key) continue
       found.set(
         name,

@@ -12,12 +12,15 @@ export const PROPERTY_PREFIX = 'zookeeper.'
  * has bigger problems than typos.
  */
 const COMPARED_MAX = 100
-/** Properties that every JVM has, such as `user.home`. Comparing them would delay each start. */
+/**
+ * Properties that every JVM has, such as `user.home`. They aren't compared with the known keys,
+ * because that would delay each start.
+ */
 const OF_EVERY_JVM = /^(?:user|file|java\.io)\./
 
 export class UnreadKeys {
   readonly #nearest = new Map<string, Key | undefined>()
-  /** How many names were not compared. */
+  /** How many unknown names were beyond `COMPARED_MAX`, and got no warning. */
   #more = 0
 
   get more(): number {
@@ -42,8 +45,8 @@ export class UnreadKeys {
   }
 
   /**
-   * Whether the value of a property must be hidden. That holds for secrets of the table, for
-   * names that sound like a secret, and for names that were not compared.
+   * Whether the value of a property must be hidden. That is true for known secret keys, for names
+   * that look like a secret, and for unknown names that were not compared with the known keys.
    */
   isSecret(name: string): boolean {
     const own = name.startsWith(PROPERTY_PREFIX) ? name.slice(PROPERTY_PREFIX.length) : name

@@ -1,6 +1,7 @@
 /**
- * Finds ports that need a key store and have none. Apache starts without them, and so does this
- * member: its other ports and its vote are still of use. No port becomes less protected.
+ * Turns off the TLS ports that need a key store and have none. Apache starts without those ports,
+ * and so does this member, because its other ports and its vote are still useful. No port becomes
+ * less protected.
  */
 import type { Config } from './config.ts'
 import type { Findings } from './problems.ts'
@@ -28,8 +29,9 @@ export function withoutUnusableTls(config: Config, findings: Findings): Config {
 }
 
 /**
- * Reports a missing store for the AdminServer. It uses the quorum's stores, but has its own key for
- * requiring client certificates.
+ * Returns a message if the AdminServer lacks a key store or trust store that it needs. The
+ * AdminServer uses the `ssl.quorum.*` stores, but has its own key for requiring client
+ * certificates.
  */
 function missingAdminStore({ admin, tls }: Config): string | undefined {
   if (tls.quorum.keyStore === undefined) {

@@ -49,8 +49,8 @@ function fipsMode(config: Config, findings: Findings): void {
 }
 
 /**
- * Refuses TLS settings that lack a key store. The member would lose its clients or its links to
- * other members, and a rolling restart would spread that to the whole ensemble.
+ * Refuses TLS settings that lack a key store. Otherwise the member would start without its clients
+ * or its links to other members, and a rolling restart would spread that to the whole ensemble.
  */
 function keyStores(config: Config, findings: Findings): void {
   const { client, quorum, tls } = config
@@ -96,7 +96,8 @@ function enforcedSchemes(config: Config, read: ParsedSettings, findings: Finding
   }
   const available = availableSchemes(config)
   for (const scheme of schemes) {
-    // A super user has an id of this scheme, whichever provider has verified it.
+    // `super` is always available: a super user gets an id of that scheme, whichever provider has
+    // verified the user.
     if (available.has(scheme) || scheme === 'super') continue
     if (scheme === 'sasl') {
       const expected = `expected -D${JAAS_KEY}=<path of a JAAS file with a section Server>`
@@ -135,7 +136,10 @@ function warnOfOpenAccess(config: Config, findings: Findings): void {
 
 const BITS: Partial<Record<DigestAlgorithm, number>> = { MD5: 128, SHA1: 160 }
 
-/** Whether any password can match `user:digest`. Apache accepts any text here and compares it. */
+/**
+ * Whether `text` has the form `user:digest` with a digest of the right length, so that some
+ * password can match it. Apache accepts any text here, even one that can never match.
+ */
 function isDigestOf(algorithm: DigestAlgorithm, text: string): boolean {
   const digest = /^[^:]+:([A-Za-z0-9+/]+)(={0,2})$/.exec(text)
   if (digest === null) return false

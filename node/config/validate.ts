@@ -1,6 +1,7 @@
 /**
- * Rules between keys. The tables in keys/ define the valid values of a single key. A rule refuses
- * the start only if Apache refuses too, or if continuing would do harm. All others warn.
+ * Checks the rules that involve more than one key. The tables in keys/ define the valid values of a
+ * single key. A rule refuses the start only if Apache refuses too, or if continuing would do harm.
+ * All other rules only warn.
  */
 import {
   addressClash,
@@ -106,8 +107,8 @@ function localSessionsAreOn({ config, findings }: Facts): void {
 }
 
 /**
- * Keys that Apache reads only in an ensemble, and that a standalone server may therefore have
- * without effect.
+ * Keys that Apache reads only in an ensemble. On a standalone server they are allowed, but have no
+ * effect.
  */
 const KEYS_OF_ENSEMBLES: readonly string[] = [
   'localSessionsEnabled',
@@ -153,7 +154,7 @@ function quorumLimitsAreSet({ config, given, findings }: Facts): void {
     const text = given.get(key)
     const valid = 'expected a number of ticks, 1 or more'
     if (text === undefined) findings.problem(`${key} is missing: ${valid}`)
-    // Any other text could not be read, which has been reported.
+    // A value other than 0 was unreadable, which has already been reported.
     else if (/^[+-]?0+$/.test(text)) findings.problem(`${key}=${text}: ${valid}`)
   }
 }
@@ -227,8 +228,8 @@ function votersAreOdd({ config, ensemble, findings }: Facts): void {
 }
 
 /**
- * Checks that no two members have the same address. If a server line was copied without being
- * edited, one of the two members is never found.
+ * Checks that no two members have the same address. If a `server.N` line was copied without being
+ * edited, one of the two members can never be reached.
  */
 function addressesAreDistinct({ config, ensemble, findings }: Facts): void {
   if (config.quorum === undefined) return
@@ -242,8 +243,9 @@ function addressesAreDistinct({ config, ensemble, findings }: Facts): void {
 }
 
 /**
- * Checks for wildcard addresses in server lines. Compose files give each member its own line with
- * 0.0.0.0. A reconfig needs an address that works for all members.
+ * Warns about wildcard addresses in `server.N` lines if reconfig is enabled. Compose files often
+ * write 0.0.0.0 in each member's own line. With reconfig, all members share the same lines, so each
+ * address must work for all of them.
  */
 function addressesAreForAll({ config, findings }: Facts): void {
   if (config.quorum === undefined || !config.features.reconfigEnabled) return
@@ -261,7 +263,8 @@ function oracleIsKnown({ config, ensemble, findings }: Facts): void {
   const path = config.quorum?.oraclePath
   if (path === undefined) return
   if (ensemble.membership.groups.length > 0) {
-    // Apache would count a majority and ignore the groups.
+    // Refuse this combination, because Apache would silently use a simple majority and ignore the
+    // groups.
     findings.problem(`oraclePath=${path} with group lines: expected one or the other`)
     return
   }
@@ -302,7 +305,7 @@ function portsAreDistinct({ config, findings }: Facts): void {
   }
   const { dashboard, address } = config.admin
   if (dashboard?.port !== undefined) add('dashboard.port', { ...address, port: dashboard.port })
-  // The ports in this member's server line are opened on its hosts or on all addresses.
+  // Also check the quorum and election ports in this member's `server.N` line.
   if (config.quorum === undefined) return
   const own = memberOf(config.quorum.membership, config.quorum.serverId)
   for (const { host, quorumPort, electionPort } of own?.addresses ?? []) {
@@ -363,7 +366,8 @@ function dashboardPortHasLogin({ config, findings }: Facts): void {
 }
 
 function someClientMayConnect({ config, ensemble, findings }: Facts): void {
-  // Don't add this message after another problem, which may be that the client port was unreadable.
+  // Skip this warning if there is already a problem, because that problem may be an unreadable
+  // client port.
   const isKnown = findings.problems.length === 0
   if (isKnown && config.client.plain === undefined && config.client.secure === undefined) {
     const { serverId } = ensemble
@@ -389,9 +393,10 @@ function dataIsSafe({ config, findings }: Facts): void {
 }
 
 /**
- * Returns the address for plaintext clients if a server line names one. `fromKeys` may agree with
- * it, or be the wildcard with the same port. A host name may stand for the same address, because
- * names are not resolved here.
+ * Returns the client address when this member's `server.N` line names one (`line`). `fromKeys`, the
+ * address from the keys in zoo.cfg, must be the same, or be the wildcard with the same port. If one
+ * of the two is a host name, a difference only causes a warning, because names are not resolved
+ * here and both may mean the same address.
  */
 export function resolveClientAddress(
   portKey: string,

@@ -44,7 +44,8 @@ export interface ConfigInput {
 export function parseZooCfg(input: ConfigInput, findings: Findings = new Findings()): Config {
   const file = parseProperties(input.text)
   for (const problem of file.problems) findings.problem(`${input.path ?? 'zoo.cfg'}: ${problem}`)
-  // The text was not read at all, so no missing keys are reported.
+  // If the text couldn't be parsed at all, stop here, so that we don't also report every required
+  // key as missing.
   if (file.entries.size === 0) findings.throwIfAny()
   for (const key of file.duplicates)
     findings.warn(`${key} occurs more than once; the last value is used`)
@@ -100,8 +101,8 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
 
 /**
  * Whether this is an ensemble. That is the case with more than one voter, or with one voter if
- * standalone mode is disabled. A recovery may leave one voter beside observers, which Apache
- * refuses.
+ * standalone mode is disabled. One voter with observers also counts if it comes from a dynamic
+ * configuration, because `zk recover` may leave that. Apache refuses such a configuration.
  */
 function isDistributed({ membership }: ConfiguredEnsemble, standaloneEnabled: boolean): boolean {
   const voters = votersOf(membership).length
@@ -110,8 +111,8 @@ function isDistributed({ membership }: ConfiguredEnsemble, standaloneEnabled: bo
 }
 
 /**
- * Returns a client address. The server line takes precedence over the keys, which must not
- * contradict it.
+ * Returns a client address. The address in this member's `server.N` line takes precedence over the
+ * keys, which must not contradict it.
  */
 function clientAddress(
   portKey: 'clientPort' | 'secureClientPort',
@@ -125,8 +126,9 @@ function clientAddress(
   const own = memberOf(ensemble.membership, ensemble.serverId)
   const line = portKey === 'clientPort' ? own?.clientAddress : own?.secureClientAddress
   if (line === undefined) return fromKeys
-  // A reconfig may have changed the address since. It removes these keys only from a writable
-  // zoo.cfg.
+  // Ignore the keys if the membership comes from the data directory, because a reconfig may have
+  // changed the address since zoo.cfg was written. A reconfig removes the outdated keys only if
+  // zoo.cfg is writable.
   if (ensemble.isKept) return line
   return resolveClientAddress(portKey, fromKeys, line, ensemble.serverId, findings)
 }

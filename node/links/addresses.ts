@@ -1,4 +1,7 @@
-/** The addresses of members, as configurations and initial messages list them. */
+/**
+ * The addresses of members, as they are listed in configurations and in the first message of an
+ * election connection.
+ */
 import {
   type HostPort,
   isAnyHost,
@@ -22,8 +25,9 @@ export function printAddresses(addresses: Addresses): string {
 }
 
 /**
- * The addresses that a member names in an initial message from the address `from`. Wildcards are
- * ignored, and so are loopback addresses from another machine.
+ * Parses the addresses that a member names in its initial message. `from` is the address that the
+ * message came from. Wildcards are ignored, and so are loopback addresses if the message came from
+ * another machine.
  */
 export function parseAddresses(text: string, from: string): Addresses {
   const isNear = isLoopback(from.replace(/^::ffff:/, ''))

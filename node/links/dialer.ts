@@ -1,13 +1,15 @@
 /**
- * Chooses the address at which a member is called. A member may have several addresses, each on
- * its own network, and after it has moved, some configurations still list its old ones. Each
- * address may be a name with several IP addresses. The rules are:
+ * Chooses the address at which to connect to another member. A member may have several addresses,
+ * each on its own network. After it has moved, some configurations still list its old addresses.
+ * Each address may be a name with several IP addresses. The rules are:
  *
- * 1. All listed addresses are tried side by side, and each gets the whole time limit.
- * 2. A member listens at the first IP address of its name. The others are fallbacks, which are
- *    tried when the first is silent or has failed. Their failures don't end the attempt.
- * 3. The first IP address that accepts is used. Only there does a handshake begin, so that the
- *    member never sees an abandoned one. If the handshake fails, the others are tried again.
+ * 1. All listed addresses are tried in parallel, and each gets the whole time limit.
+ * 2. A member listens at the first IP address of its name. The name's other IP addresses are
+ *    fallbacks, which are tried when the first doesn't answer or has failed. The failure of a
+ *    fallback doesn't end the attempt.
+ * 3. The first IP address that accepts the TCP connection is used. A handshake begins only on that
+ *    connection, so that the other member never sees an abandoned handshake. If the handshake
+ *    fails, the other addresses are tried again.
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
@@ -18,7 +20,7 @@ import type { Failure, Lookup, Target, Transport } from './ports.ts'
 export interface DialerOptions {
   readonly resolve: Lookup
   readonly timers: Timers
-  /** The time limit for connecting, which applies again to the handshakes. */
+  /** The time limit for connecting. The handshakes then get the same time again. */
   readonly connectTimeoutMs: number
   readonly multiAddress: QuorumConfig['multiAddress']
 }
@@ -34,7 +36,10 @@ export interface DialRequest<Socket> {
   readonly onFailed: (failure: Failure) => void
 }
 
-/** A silent address is tried again at this interval. The kernel waits longer after each retry. */
+/**
+ * An address that doesn't answer is tried again at this interval. We don't rely on the kernel's
+ * retries, because it waits longer after each one.
+ */
 const RETRY_MS = 500
 /** Long enough for an answer from a nearby machine, and short compared with an election. */
 const NEARBY_MS = 100
@@ -52,7 +57,10 @@ export function dial<Socket>(options: DialerOptions, request: DialRequest<Socket
   return () => attempt.cancel()
 }
 
-/** If one of several addresses may be down, each gets less time than a single address would. */
+/**
+ * Returns the time limit for connecting. It is shorter for a member with several addresses, because
+ * one of them may be down.
+ */
 function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
   const { reachabilityCheckEnabled, reachabilityCheckTimeoutMs } = options.multiAddress
   if (addresses.length < 2 || !reachabilityCheckEnabled) return options.connectTimeoutMs
@@ -60,8 +68,9 @@ function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
 }
 
 /**
- * How long the fallbacks of a name get once its first address has failed. A name server may give
- * the member its addresses in another order, so it may listen at any address of the first family.
+ * Returns how long to wait for the fallback IP addresses of a name once its first one has failed.
+ * They get longer if one is of the same family (IPv4 or IPv6) as the first. A name server may have
+ * given the member these addresses in another order, so it may be listening there.
  */
 function fallbackLimitMs(
   [first = '', ...others]: readonly string[],
@@ -92,7 +101,8 @@ class DialAttempt<Socket> {
   constructor(options: DialerOptions, request: DialRequest<Socket>) {
     this.#options = options
     this.#request = request
-    // Another member may have taken over an outdated address, so likelier ones get a head start.
+    // The likelier addresses get a head start, because an outdated address may now belong to
+    // another member.
     this.#routes = request.candidates.flatMap((addresses, i) =>
       addresses.map(address => {
         return { address, startAfterMs: i * NEARBY_MS, ips: undefined, hasFailed: false }
@@ -156,15 +166,15 @@ class DialAttempt<Socket> {
     this.#keepTrying(route, first, () => {
       if (failed.has(first)) return
       tryFallbacks()
-      // The member is probably down, and a silent fallback must not hide that for long.
+      // The member is probably down, so don't wait long for a fallback that doesn't answer.
       this.#after(fallbackLimitMs(ips, this.#options), () => this.#giveUp(route))
       onFailed(first)
     })
   }
 
   /**
-   * Retries an address. Even one that has refused is tried again, because a new leader opens its
-   * port late.
+   * Keeps trying to connect to an IP address. It also retries after a refusal, because a new leader
+   * may not have opened its port yet.
    */
   #keepTrying(route: Route, ip: string, onFailed: () => void): void {
     let retry: Alarm | undefined

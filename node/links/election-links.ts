@@ -1,12 +1,12 @@
 /**
- * Election connections (quorum.md "Election connections"). Each pair of members has one. The
- * member with the larger id opens it; the other one only connects to ask for it. If messages queue
- * up for a peer, only the newest is sent. A new connection starts with the present vote, since the
- * peer may have missed it.
+ * Election connections (quorum.md "Election connections"). Each pair of members has one connection.
+ * The member with the larger id opens it. The other member connects only to ask the first one to do
+ * so. If messages queue up for a peer, only the newest is sent. A new connection starts with the
+ * current vote, since the peer may have missed it.
  *
- * After a network failure, connections may stay open without passing data: the operating system
- * retries after ever longer pauses, up to two minutes. So after several messages without an
- * answer, either side replaces the connection.
+ * After a network failure, a connection may stay open without passing data, because the operating
+ * system retransmits after ever longer pauses, of up to two minutes. So after several messages
+ * without an answer, either side replaces the connection.
  */
 import type { Alarm, Clock, Log } from '../../lib/base/ports.ts'
 import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
@@ -43,7 +43,7 @@ interface ElectionLinksOptions extends ElectionSettings, ProbeOptions {
 
 /** What the member learns from its election connections. */
 export interface ElectionEvents {
-  /** The content of a frame. */
+  /** Called with the content of each frame that arrives. */
   onNotification(from: PeerId, content: Uint8Array): void
   onPeerUp(peer: PeerId): void
   onPeerDown(peer: PeerId): void
@@ -58,13 +58,14 @@ class PeerLink {
   attempt: Attempt | undefined = undefined
   /** When the first failure occurred since the peer was last reached. */
   unreachedSinceMs: number | undefined = undefined
-  /** True while a check is running whether the peer's address still answers. */
+  /** True while a probe is checking whether the peer's address still answers. */
   isChecking = false
-  /** The message that `socket` has not taken yet. */
+  /** The newest message that couldn't be written yet, because `socket` was full. */
   waiting: Uint8Array | undefined = undefined
   /**
-   * Messages since the last data from this connection, and when the second of them was sent. The
-   * first is often the last word of an earlier election, which needed no answer.
+   * How many messages were sent since this connection last received data, and when the second of
+   * them was sent. The first one isn't timed, because it is often the last message of an earlier
+   * election, which needed no answer.
    */
   unanswered = 0
   unansweredSinceMs = 0
@@ -76,13 +77,16 @@ interface Attempt {
 }
 
 /**
- * A connection is replaced after this time without an answer. It is longer than any round trip, and
- * a needless replacement costs no vote.
+ * A connection is replaced after this time without an answer. The time is longer than any round
+ * trip, and an unnecessary replacement loses no vote.
  */
 const SILENT_MS = 900
-/** After this time, the log reports a peer that cannot be reached. */
+/** A warning is logged once a peer has been unreachable for this long. */
 const UNREACHED_MS = 3000
-/** One missing answer is normal: a peer with the same vote does not reply. */
+/**
+ * How many messages may go unanswered before a connection is replaced. A missing answer is normal,
+ * because a peer with the same vote does not reply.
+ */
 const UNANSWERED_MAX = 3
 const KEEP_ALIVE_MS = 10_000
 /**
@@ -101,11 +105,14 @@ export class ElectionLinks {
   #membership: Membership
   /** The newest known configuration, which may not be in force yet. */
   #lastSeen: () => Membership
-  /** The last temporary id. Observers without an id get negative ones. */
+  /**
+   * The last temporary id that was given to an observer without an id. Temporary ids are negative.
+   */
   #lastNameless = 0
   /**
-   * Our addresses as last listed. Other members call back there, even if the configuration in
-   * force does not list this member yet, or no longer does.
+   * This member's addresses, from the last configuration that listed it. Other members connect back
+   * to these addresses, even if the current configuration doesn't list this member yet, or no
+   * longer does.
    */
   #own: readonly HostPort[]
   #events: ElectionEvents | undefined = undefined
@@ -119,7 +126,10 @@ export class ElectionLinks {
     this.#own = this.#listed(options.me) ?? [{ host: '127.0.0.1', port: 0 }]
   }
 
-  /** The addresses at which the owner must listen, and pass connections to `accept`. */
+  /**
+   * The addresses at which the user of this class must listen. It passes incoming connections to
+   * `accept`.
+   */
   get ownAddresses(): Addresses {
     return this.#own
   }
@@ -158,7 +168,10 @@ export class ElectionLinks {
     this.#replaceIfSilent(to, peer)
   }
 
-  /** Sends a frame that may be dropped, and that never takes the place of a vote. */
+  /**
+   * Sends a frame that isn't a vote. It is dropped if there is no connection or the socket is full,
+   * so that it never replaces a waiting vote.
+   */
   tell(to: PeerId, content: Uint8Array): void {
     const peer = this.#peers.get(to)
     if (this.#isStopped || peer?.socket === undefined) return
@@ -180,9 +193,10 @@ export class ElectionLinks {
   }
 
   /**
-   * Makes the members on these hosts connect to this one, unless they have done so. That proves
-   * that they could follow it as their leader. A member calls back only a smaller id, so the
-   * request names one that is not in use.
+   * Asks the members on the hosts that `isAsked` selects to connect to this member, unless they
+   * have already done so. Their connection proves that they could reach this member if it became
+   * their leader. A member connects back only to a smaller id, so the request claims a small id
+   * that is not in use.
    */
   askToCall(isAsked: (host: string) => boolean): void {
     const asId = this.#listed(0) === undefined ? 0 : UNUSED_ID
@@ -200,7 +214,10 @@ export class ElectionLinks {
     }
   }
 
-  /** Replaces a connection with one over another network if its own network has failed. */
+  /**
+   * Checks whether the network of a connection has failed, and if so, reconnects over another of
+   * the peer's addresses.
+   */
   #checkAddress(id: PeerId, peer: PeerLink, socket: Connection): void {
     const addresses = this.#listed(id) ?? []
     if (!hasSpareAddress(addresses, this.#options) || peer.isChecking) return
@@ -226,8 +243,9 @@ export class ElectionLinks {
   }
 
   /**
-   * Calls a member at its listed addresses, and first at `named`, which it has just sent. That is
-   * not stored, because any client could send it.
+   * Connects to a member. `named`, the addresses that the member has just sent, are tried first,
+   * and then its listed addresses. `named` is not remembered for later attempts, because any client
+   * could have sent it.
    */
   #open(id: PeerId, named: Addresses = [], how?: 'quietly'): void {
     const listed = [this.#listed(id) ?? [], this.#listed(id, this.#lastSeen()) ?? []]
@@ -245,14 +263,16 @@ export class ElectionLinks {
       transport: this.#options.transport,
       onConnected: socket => {
         peer.attempt = undefined
-        // If the peer has called meanwhile, our request would make it replace that connection.
+        // Drop this connection if the peer has connected to us meanwhile, because our request would
+        // make it replace that connection.
         if (peer.connections !== connections) this.#end(this.#track(socket))
         else this.#opened(id, peer, candidates, socket)
       },
       onFailed: error => {
         peer.attempt = undefined
         if (how !== 'quietly') this.#warnUnreachable(id, peer, candidates, error)
-        // The old connection, which was to be replaced, may still work.
+        // Report the peer as down only if it has no connection. If this attempt was meant to
+        // replace one, that one may still work.
         if (peer.socket === undefined) this.#events?.onPeerDown(id)
       },
     })
@@ -280,17 +300,19 @@ export class ElectionLinks {
       peer.attempt = undefined
       return true
     }
-    // Until both sides know each other's identity.
+    // The attempt continues until both sides know each other's identity.
     peer.attempt = attempt
     this.#track(socket).onClose(() => {
       if (end() && peer.socket === undefined) this.#events?.onPeerDown(id)
     })
     socket.write(this.#initialMessage())
-    // A listed host comes before one that the peer has named.
+    // Authenticate to a host from the configuration if there is one, rather than to a host that the
+    // peer has named itself.
     const host = candidates.at(-1)?.[0]?.host ?? ''
     socket.authenticateTo(host, () => {
       end()
-      // The member with the larger id opens the permanent connection. Ours only asked for it.
+      // The member with the larger id opens the permanent connection. If that is the peer, our
+      // connection was only a request for it, and can end.
       if (id > this.#options.me) this.#end(socket)
       else this.#establish(id, socket)
     })
@@ -304,8 +326,8 @@ export class ElectionLinks {
   }
 
   /**
-   * Ends a connection, with a time limit. A suspended peer never closes its side, and must not tie
-   * up one socket for each vote.
+   * Ends a connection, with a time limit. The limit is needed because a suspended peer never closes
+   * its side, and would tie up one socket for each vote.
    */
   #end(socket: Connection): void {
     socket.end()
@@ -350,7 +372,8 @@ export class ElectionLinks {
         if (opening === undefined) return
         limit.cancel()
         socket.stopReading(bytes.subarray(opening.length))
-        // Before SASL, which Apache's members skip when they call an id that has no vote.
+        // Record the caller before SASL, because Apache's members skip SASL when they connect to an
+        // id that has no vote.
         const caller = Number(opening.message.serverId)
         if (this.#listed(caller) !== undefined) this.callers.add(caller)
         socket.authenticateCaller(() => this.#introduced(socket, opening.message))
@@ -378,9 +401,10 @@ export class ElectionLinks {
       this.#establish(id, socket)
       return
     }
-    // A member with a smaller id asks for a connection. Its request may have crossed our call, so
-    // the present connection stays in use until the new one is ready. Closing it now would make the
-    // member ask again, and on a slow network that can repeat without any vote getting through.
+    // A member with a smaller id is asking us to connect to it. We may have connected while its
+    // request was on the way, so the current connection stays in use until the new one is ready.
+    // Closing the current one now would make the member ask again, and on a slow network that can
+    // repeat without any vote getting through.
     const named = parseAddresses(address, socket.remoteAddress)
     this.#end(socket)
     this.#open(id, named)
@@ -392,7 +416,8 @@ export class ElectionLinks {
     peer.socket = socket
     peer.unreachedSinceMs = undefined
     peer.connections++
-    // The member that was called closes the old connection, so it never finds itself without one.
+    // The member that accepted the new connection closes the old one, so that it is never left
+    // without a connection.
     const isCaller = id < this.#options.me
     if (isCaller && former !== undefined) this.#destroyLater(former)
     else former?.destroy()
@@ -408,12 +433,14 @@ export class ElectionLinks {
     socket.onClose(() => {
       if (peer.socket !== socket) return
       peer.socket = undefined
-      // A replacement that is under way reports its own outcome.
+      // Don't report the peer as down if a new connection is being opened. That attempt reports its
+      // own outcome.
       const isBeingReplaced = isCaller && peer.attempt !== undefined
       if (isNameless(id)) this.#peers.delete(id)
       else if (!isBeingReplaced) this.#events?.onPeerDown(id)
     })
-    // No message outlives its connection. The member answers this event with its present vote.
+    // Drop any message that was waiting for the old connection. The member responds to `onPeerUp`
+    // by sending its current vote.
     peer.waiting = undefined
     this.#events?.onPeerUp(id)
   }
@@ -445,7 +472,7 @@ function messageCutter(socket: Connection, onContent: (content: Uint8Array) => v
   return new FrameCutter({ frame, badLength }, NOTIFICATION_MAX_BYTES)
 }
 
-/** Whether this is a temporary id of an observer without one, valid for a single connection. */
+/** Whether this is a temporary id, which an observer without an id gets for a single connection. */
 function isNameless(id: PeerId): boolean {
   return id < 0
 }

@@ -1,13 +1,15 @@
 /**
- * Resolves the names of members. A name that was resolved once stays known: members must reach
- * each other even when DNS fails, which happens when machines fail.
+ * Resolves the names of members. Once a name has been resolved, its addresses are remembered.
+ * Members must be able to reach each other even when DNS is down, which can happen when machines
+ * fail.
  */
 import type { Timers } from '../../lib/base/ports.ts'
 import type { Failure, Lookup } from './ports.ts'
 
 /**
- * If an earlier answer is known, DNS gets only this long. With several addresses, the whole
- * connection attempt has one second, and the name server may be on the failed network.
+ * How long to wait for DNS before an earlier answer is used, if there is one. It must be short: for
+ * a member with several addresses, the whole connection attempt has one second, and the name server
+ * may be on the failed network.
  */
 const LOOKUP_WAIT_MS = 300
 
@@ -24,8 +26,8 @@ export class NameCache {
   readonly #timers: Pick<Timers, 'after'>
   readonly #known = new Map<string, readonly string[]>()
   /**
-   * One lookup for each name at a time. Node.js runs only two lookups at once, and names of dead
-   * machines would block the others.
+   * The running lookups. There is at most one for each name. Node.js runs only two lookups at once,
+   * so repeated lookups for dead machines would block those for other names.
    */
   readonly #pending = new Map<string, PendingLookup>()
 

@@ -1,4 +1,7 @@
-/** What connections between members need from the system. `node/io/links` has the real ones. */
+/**
+ * The interfaces to the operating system that connections between members need. `node/io/links`
+ * implements them.
+ */
 import type { HostPort } from '../../lib/wire/config-string.ts'
 
 /** Why a lookup or a connection has failed. `code` is the system's, such as ECONNREFUSED. */
@@ -23,7 +26,10 @@ export interface ConnectEvents<Socket> {
   onFailed(failure: Failure): void
 }
 
-/** Opens a connection. The returned function abandons it, and no event follows then. */
+/**
+ * Opens a connection. The returned function abandons the attempt, after which no more events are
+ * reported.
+ */
 export type Transport<Socket> = (target: Target, events: ConnectEvents<Socket>) => () => void
 
 /** An open connection on the election port. An error closes it. */
@@ -36,16 +42,25 @@ export interface Connection {
   read(onData: (chunk: Uint8Array) => void): void
   /** Removes the reader. The next reader gets `rest` first. */
   stopReading(rest: Uint8Array): void
-  /** Runs SASL as the caller of `host`. If that fails, the connection closes instead. */
+  /**
+   * Authenticates with SASL as the side that connected to `host`. If that fails, the connection
+   * closes and `onReady` isn't called.
+   */
   authenticateTo(host: string, onReady: () => void): void
-  /** Runs SASL as the member that was called. If that fails, the connection closes instead. */
+  /**
+   * Authenticates the other side with SASL, as the side that accepted the connection. If that
+   * fails, the connection closes and `onReady` isn't called.
+   */
   authenticateCaller(onReady: () => void): void
   /** Makes the system close the connection if the other machine has disappeared. */
   keepAlive(idleMs: number): void
   onDrain(listener: () => void): void
   /** Adds a listener for the close. It is never called synchronously from `end` or `destroy`. */
   onClose(listener: () => void): void
-  /** Closes the connection after what was written, once the other side has closed it too. */
+  /**
+   * Ends the connection gracefully: it sends what was written, and closes when the other side has
+   * closed too.
+   */
   end(): void
   destroy(): void
 }

@@ -9,7 +9,10 @@ export interface ProbeOptions extends DialerOptions {
   readonly probe: Transport<{ destroy(): void }>
 }
 
-/** Whether the address of a connection to a member with these addresses needs checks. */
+/**
+ * Whether a member has another address to switch to, so that it is worth checking the address in
+ * use.
+ */
 export function hasSpareAddress(addresses: Addresses, { multiAddress }: DialerOptions): boolean {
   return multiAddress.reachabilityCheckEnabled && addresses.length > 1
 }
@@ -37,8 +40,9 @@ function answers(options: ProbeOptions, addresses: Addresses, done: (is: boolean
 }
 
 /**
- * Whether a member still responds at `host`, the remote address of a connection. `addresses` are
- * its listening addresses: an incoming connection can have any port.
+ * Whether a member still responds at `host`, the remote address of a connection. The port is taken
+ * from `addresses`, the member's listening addresses, because an incoming connection can come from
+ * any port.
  */
 export function stillAnswers(
   options: ProbeOptions,
@@ -58,8 +62,8 @@ interface WatchedSocket {
 
 /**
  * Calls `onGone`, possibly more than once, if a connection has been silent for `silentMs` and its
- * address does not respond, but another one of `addresses` does. If the member is down altogether,
- * the timeouts of the connection's user apply.
+ * address does not respond, but another one of `addresses` does. If the member doesn't respond at
+ * any address, `onGone` isn't called, and the caller's own timeouts apply.
  */
 export function watchAddress(
   options: ProbeOptions & { readonly silentMs: number },

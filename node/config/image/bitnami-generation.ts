@@ -9,8 +9,9 @@ export function hasSasl(variables: BitnamiVariables): boolean {
 }
 
 /**
- * Whether the newest images would start with these variables (`zookeeper_validate`). If so, this
- * member may be replacing such an image, and must not admit clients that the image refused.
+ * Whether Bitnami's newest images would start with these variables (see their
+ * `zookeeper_validate`). If so, this member may be replacing such an image, and must not admit
+ * clients that the image would have refused.
  */
 export function fitsNewestImage(variables: BitnamiVariables): boolean {
   if (hasSasl(variables) && variables.flag('ZOO_FIPS_MODE') !== false) return false

@@ -25,9 +25,9 @@ export class BitnamiVariables {
   }
 
   /**
-   * Reads a variable. `NAME_FILE` wins over `NAME`, and an empty value counts as absent. Bitnami's
-   * image skips a missing file. We report it as a problem, because the file may hold a password or
-   * the servers.
+   * Reads a variable. `NAME_FILE` wins over `NAME`, and an empty value counts as absent. If the
+   * file that `NAME_FILE` names is missing, Bitnami's image ignores it. We report it as a problem,
+   * because the file may be meant to hold a password or the server list.
    */
   text(name: string, otherwise: string = ''): string {
     const fileVariable = `${name}_FILE`

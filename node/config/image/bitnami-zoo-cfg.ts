@@ -8,9 +8,11 @@ import { type BitnamiVariables, keyOfVariable } from './bitnami-variables.ts'
 type Line = readonly [key: string, value: string]
 type Row = readonly [variable: string, otherwise: string, key: string]
 
-/** Keys that apply together. */
+/** Keys of zoo.cfg that are written together. */
 interface Group {
-  /** The variable that turns these keys on. Without it, they always apply. */
+  /**
+   * The variable that turns these keys on. If no variable is named, the keys are always written.
+   */
   readonly needs?: string
   readonly rows?: readonly Row[]
   readonly fixed?: readonly Line[]
@@ -87,7 +89,10 @@ function storeRows(variable: string, key: string): readonly Row[] {
   )
 }
 
-/** `ZOO_CFG_*` override the other variables. Keys without a value are left out. */
+/**
+ * Generates the text of zoo.cfg. The `ZOO_CFG_*` variables override the others. Keys without a
+ * value are left out.
+ */
 export function bitnamiZooCfg(
   variables: BitnamiVariables,
   dataDir: string,
@@ -123,9 +128,10 @@ function groupLines(
 }
 
 /**
- * The lines that imitate the newest images. With TLS, those images drop `clientPort`, which closes
- * the plain port unless a server line names it. Here it stays open for four-letter words, which new
- * members send when a chart is scaled up.
+ * Returns the lines that imitate the stricter behaviour of Bitnami's newest images. With TLS, those
+ * images drop `clientPort`, which closes the plain port unless a `server.N` line names it. We keep
+ * the port open, but only for four-letter words, because new members send those when the chart is
+ * scaled up.
  */
 function strictLines(variables: BitnamiVariables): readonly Line[] {
   if (!fitsNewestImage(variables)) return []
@@ -139,8 +145,8 @@ function strictLines(variables: BitnamiVariables): readonly Line[] {
 }
 
 /**
- * The lines for the AdminServer. Only the older images have one by default, and SigNoz's probes use
- * it on loopback.
+ * The lines for the AdminServer. Only Bitnami's older images enable it by default, and the probes
+ * of SigNoz's chart use it on loopback.
  */
 function adminLines(variables: BitnamiVariables): readonly Line[] {
   const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')
@@ -154,7 +160,10 @@ function adminLines(variables: BitnamiVariables): readonly Line[] {
 
 const SERVER = /^([^=]+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/
 
-/** The server lines. A list with a single entry means a standalone server, which needs none. */
+/**
+ * Returns the `server.N` lines for ZOO_SERVERS. A list with a single entry means a standalone
+ * server, which needs no such line.
+ */
 function serverLines(variables: BitnamiVariables, findings: Findings): readonly Line[] {
   const port = variables.text('ZOO_PORT_NUMBER', CLIENT_PORT)
   const servers = variables.list('ZOO_SERVERS')

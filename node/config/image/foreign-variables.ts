@@ -1,7 +1,8 @@
 /**
- * A Compose file may have been written for another image, usually Confluent's cp-zookeeper. Most of
- * its variables only cause a warning. But if ignoring one would change the ensemble, its port, its
- * data folder or its security, the member refuses to start and prints the equivalent settings.
+ * Detects variables that were written for another image, usually Confluent's cp-zookeeper in a
+ * Compose file. Most such variables only cause a warning. But if ignoring one would change the
+ * ensemble, its port, its data folder or its security, the member refuses to start and prints the
+ * equivalent settings.
  */
 import type { Config } from '../config.ts'
 import { splitWords } from '../jvm-flags.ts'
@@ -16,7 +17,10 @@ import { configured, protectsAccess } from './protections.ts'
 interface Translation {
   /** The foreign variable, or a description of a volume. */
   readonly source: string
-  /** The variable of the official image. ZOO_CFG_EXTRA collects the values of many sources. */
+  /**
+   * The equivalent variable of the official ZooKeeper image. Many sources translate to
+   * ZOO_CFG_EXTRA, where their values are joined.
+   */
   readonly variable: string
   readonly value: string
   /**
@@ -82,12 +86,14 @@ function* ensembleOf({ quorum }: Config, environment: Environment): Iterable<Tra
     yield { source, variable: 'ZOO_MY_ID', value, isMissed }
   }
   const source = 'ZOOKEEPER_SERVERS'
-  // Applications use the same name for their connect string, which has only one port per host.
+  // Applications use ZOOKEEPER_SERVERS for their connect string too, so take only the entries with
+  // two ports.
   const lines = itemsOf(environment, source)
     .flatMap(item => item.split(','))
     .filter(item => /:\d+:\d+(:[a-z]+)?$/.test(item))
     .map((item, i) => (item.startsWith('server.') ? item : `server.${i + 1}=${item}`))
-  // The default of ZOO_SERVERS would open a plaintext port beside the one for TLS.
+  // With a TLS port, suggest an explicit server, because the default of ZOO_SERVERS would also open
+  // a plaintext port.
   if (lines.length === 0 && hasSecurePort(environment)) lines.push(ONLY_SERVER)
   if (lines.length === 0) return
   const isMissed = lines.length > 1 && quorum === undefined
@@ -102,7 +108,7 @@ function* portOf({ client }: Config, environment: Environment): Iterable<Transla
   const ofOtherDropIn = standsInFor(environment) === 'bitnami' ? 'ZOO_PORT' : 'ZOO_PORT_NUMBER'
   for (const source of ['ZOOKEEPER_CLIENT_PORT', ofOtherDropIn]) {
     const port = textOf(environment, source)
-    // Kubernetes puts a URL there if a Service is named zookeeper-client or zoo.
+    // Kubernetes sets these variables to a URL if there is a Service named zookeeper-client or zoo.
     if (!/^\d+$/.test(port)) continue
     const isMissed = ![client.plain?.port, client.secure?.port].includes(Number(port))
     yield hasSecurePort(environment)
@@ -129,14 +135,18 @@ function* foldersOf(
     if (named === '' && !mounted.includes(folder)) continue
     const value = named || `${CONFLUENT_HOME}/${folder}`
     const source = named === '' ? `the volume at ${value}` : `${PREFIX}${name}`
-    // A server that has used its own folder must not be sent to an empty one.
+    // Suggest the other folder only if this server's own folder is empty. Otherwise it would leave
+    // its data behind.
     const isMissed =
       !`${actual}/`.startsWith(`${value}/`) && list(`${actual}/version-2`).length === 0
     if (isMissed) yield { source, variable: `ZOO_${name}`, value, isMissed }
   }
 }
 
-/** Translates KAFKA_OPTS. Confluent's image gets its JAAS file and its SASL settings from it. */
+/**
+ * Translates KAFKA_OPTS. Confluent's image gets its JAAS file and its SASL settings from this
+ * variable.
+ */
 function* javaFlagsOf(config: Config, environment: Environment): Iterable<Translation> {
   const source = 'KAFKA_OPTS'
   const names = (splitWords(textOf(environment, source)) ?? []).flatMap(
@@ -160,7 +170,7 @@ function* keysOf(config: Config, environment: Environment): Iterable<Translation
       const isEssential =
         (ESSENTIAL.test(key) || protectsAccess(key)) && !/^(false|no|0\.0\.0\.0)$/i.test(text)
       const isMissed = isEssential && configured(config, key) === undefined
-      // Blanks separate the lines in ZOO_CFG_EXTRA.
+      // Remove the spaces from a list, because in ZOO_CFG_EXTRA a space starts a new line.
       const value = SECRET.test(key) ? `<the value of ${source}>` : text.replace(/,\s+/g, ',')
       const [variable] = VARIABLES.find(([, , written]) => written === key) ?? []
       yield variable === undefined

@@ -1,7 +1,7 @@
 /**
- * Looks for data in the folders of other images, because images keep their data in different
- * folders. With the wrong image or a lost variable, a member would serve an empty tree, or an old
- * snapshot, while the real data lies unused.
+ * Looks for data in the folders that other ZooKeeper images use. With the wrong image or a missing
+ * variable, a member would serve an empty tree or an old snapshot, while the real data lies unused
+ * in another folder.
  */
 import { dataDirOn } from '../adopted-disk.ts'
 import type { Config } from '../config.ts'
@@ -61,12 +61,14 @@ export function checkKnownPlaces(
 
 function placesBeside(dataDir: string, environment: Environment): readonly string[] {
   const volume = bitnamiVolumeOf(environment)
-  // A volume of Bitnami's may be mounted one folder higher or lower, or at the data directory.
+  // A volume from Bitnami's chart may be mounted one folder too high or too low, or at the data
+  // directory.
   const volumes = [volume, '/bitnami', `${volume}/zookeeper`, dataDir, `${dataDir}/zookeeper`]
   return [
     ...volumes.map(each => dataDirOn(each, 'Bitnami')),
     volume,
-    // Until its first restart, a young server has all its data in the log.
+    // Check the folders for transaction logs too, because a new server has all its data in the log
+    // until its first restart.
     ...volumes.flatMap(each => [`${each}/dataLog`, `${each}/datalog`]),
     ...['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR'].flatMap(name => environment.get(name) || []),
     ...PLACES,

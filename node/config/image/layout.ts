@@ -46,14 +46,18 @@ export function confDirOf(environment: Environment): string {
   return `${environment.get('BITNAMI_ROOT_DIR') || '/opt/bitnami'}/zookeeper/conf`
 }
 
-/** Adds the defaults of a stand-in to these system properties. */
+/**
+ * Adds the defaults that apply when our image replaces Bitnami's or the official one
+ * (`standsInFor`).
+ */
 export function withStandInDefaults(
   environment: Environment,
   properties: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   if (standsInFor(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
-  // Passwords work without this too, but removing it would turn off members' host name checks.
+  // SASL passwords also work if `fips-mode` is unset, but only an explicit `false` turns on the
+  // host name checks between members.
   if (properties.has(JAAS_KEY)) defaults.set('zookeeper.fips-mode', 'false')
   return new Map([...defaults, ...properties])
 }

@@ -73,14 +73,16 @@ function generate(variable: (name: string, otherwise: string) => string, port: s
   const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
   if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
   lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))
-  // The image of ZooKeeper 3.4 takes the port from ZOO_PORT, and its server lines have none.
+  // The image of ZooKeeper 3.4 takes the client port from ZOO_PORT, so `server.N` lines that were
+  // written for it have no client port.
   if (!lines.some(line => NAMES_CLIENT_PORT.test(line))) lines.push(`clientPort=${port}`)
   return `${lines.join('\n')}\n`
 }
 
 /**
- * Parses server lines that are separated by blanks. It also accepts the format of Bitnami's image:
- * `host:2888:3888::1`, separated by commas or blanks. Its clients connect to `port`.
+ * Parses the `server.N` lines of ZOO_SERVERS, which are separated by spaces. It also accepts the
+ * format of Bitnami's image: `host:2888:3888::1`, separated by commas or spaces. Entries in that
+ * format get `port` as their client port.
  */
 function serverLines(text: string, port: string): string[] {
   if (/\bserver\.\d+\s*=/.test(text)) return text.split(/\s+/).filter(Boolean)

@@ -37,7 +37,8 @@ const PROTECTIONS: readonly Protection[] = [
     'secureClientPort with a key store',
     ({ client }) => client.secure !== undefined || client.portUnification,
   ],
-  // An ensemble passes through port unification when it turns TLS on.
+  // Port unification counts too, because an ensemble uses it as an intermediate step when it turns
+  // TLS on.
   [
     'ZOO_TLS_QUORUM_ENABLE',
     'sslQuorum=true',

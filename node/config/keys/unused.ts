@@ -1,7 +1,9 @@
-/** Keys of Apache that do nothing here, with the reason and their defaults in Apache. */
+/**
+ * Apache's keys that have no effect in zkcluster, each with the reason and its default in Apache.
+ */
 import { type Key, type KeySource, type KeyUse, keyFrom, text } from '../key.ts'
 
-/** A warning tells the administrator about any other value than the default. */
+/** Keys that are ignored. Any value other than the default causes a warning. */
 const WITHOUT_EFFECT = `
 A single thread serves all connections, so there are no thread pools.
   property nio.numSelectorThreads nio.numWorkerThreads nio.shutdownTimeout=5000
@@ -64,7 +66,7 @@ Use the command zk top to find the busiest paths.
   property pathStats.maxDepth=6 pathStats.sampleRate=0.1 pathStats.initialDelay=5
   property pathStats.delay=5 pathStats.topPathMax=20`
 
-/** Any other value than the default stops the start. */
+/** Keys for which any value other than the default prevents the start. */
 const REFUSED = `
 Certificate revocation is not supported, and it would be unsafe to ignore this setting.
   property ssl.crl=false ssl.ocsp=false ssl.quorum.crl=false ssl.quorum.ocsp=false
