@@ -6,7 +6,8 @@
 import { Ensemble, type Soon } from '../ensemble.ts'
 import { strikeFor } from '../faults/strike.ts'
 import type { Machine } from '../machine/machine.ts'
-import { describeEnvironment } from '../net/environment.ts'
+import { describeEnvironment, roundTripMs } from '../net/environment.ts'
+import { HANDED_OVER } from '../scenes/slow-members.ts'
 import { connected, leaderOf, others } from '../scenes/stage.ts'
 import { Violation } from '../violation.ts'
 import { LASTING_FAULTS, type LastingFault } from './lasting-faults.ts'
@@ -95,7 +96,10 @@ class LivenessRun {
     const { clients } = this.#ensemble
     const kept = clients.filter(({ machine }) => !excused.some(each => each === machine))
     const sockets = kept.map(({ socket }) => socket)
+    let hasMovedCloser = false
     this.#needless.isNeedless = (machine, event, isWarning) => {
+      hasMovedCloser ||= event === HANDED_OVER && this.#isFarFromQuorum(machine)
+      if (hasMovedCloser) return false
       if (event === 'sending a snapshot') return true
       // Requests really are slow on some networks.
       const isUnexplained = isWarning && act === undefined && event !== 'slow request'
@@ -105,8 +109,18 @@ class LivenessRun {
     await this.#ensemble.run(ms)
     this.#needless.isNeedless = () => false
     const lost = kept.find(({ socket }, i) => socket !== sockets[i])
-    if (lost === undefined) return
+    if (lost === undefined || hasMovedCloser) return
     throw new Violation(this.#needless.name, `client ${lost.id} has lost its connection`)
+  }
+
+  /** Whether another voter is much closer to a quorum, so that a hand-over has a reason. */
+  #isFarFromQuorum({ id }: Machine): boolean {
+    const voters = this.#healthy.map(each => each.id)
+    const quorumMs = (from: number): number => {
+      const roundTripsMs = voters.map(to => roundTripMs(this.#plan.environment, from, to))
+      return roundTripsMs.sort((a, b) => a - b)[voters.length >> 1]!
+    }
+    return voters.some(other => 2 * quorumMs(other) < quorumMs(id))
   }
 
   async #restartFollower(): Promise<void> {

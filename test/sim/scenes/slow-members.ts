@@ -6,7 +6,8 @@ import type { LogFacts, Machine } from '../machine/machine.ts'
 import type { Scene } from './scene.ts'
 import { epoch, leaderOf, listen, members, others, scene, slowLog, within } from './stage.ts'
 
-const HANDED_OVER = 'the leadership is handed over: writes would be faster under another member'
+export const HANDED_OVER =
+  'the leadership is handed over: writes would be faster under another member'
 const RECOVERY_MS = 30_000
 /** Long enough for several hand-overs. */
 const WATCHED_MS = 70_000
