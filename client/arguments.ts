@@ -1,11 +1,14 @@
 /**
- * Checks arguments at run time, for callers that don't use TypeScript. Other clients take a version
- * or a callback where this one takes options, and an ignored version would let a write happen that
- * must fail.
+ * Checks arguments at run time, for callers that don't use TypeScript. Other ZooKeeper libraries
+ * take a version or a callback where this client takes an options object. If such a version were
+ * silently ignored, a conditional write would succeed when it should fail.
  */
 import { type Asked, ZkError } from './errors.ts'
 
-/** Returns what was expected instead of the value, or undefined if the value is right. */
+/**
+ * Checks a value. Returns undefined if the value is valid, and otherwise a description of what was
+ * expected.
+ */
 type Rule = (value: unknown) => string | undefined
 
 /** The rule for each option of a method. */
@@ -64,7 +67,8 @@ export function checkArgument(name: string, value: unknown, rule: Rule, asked: A
 
 function faultOf(options: unknown, rules: Rules): string | undefined {
   const expected = (): string => `expected { ${Object.keys(rules).join(', ')} }`
-  // Not `instanceof`, because test runners have their own classes. This also finds an AbortSignal.
+  // `instanceof` would not work, because test runners have their own copies of the built-in
+  // classes. This check also catches an AbortSignal that was passed in place of the options.
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     return `the options are ${shown(options)}; ${expected()}`
   }

@@ -29,8 +29,9 @@ export interface Request<T> extends Asked {
    */
   readonly readMissing?: (() => T) | undefined
   /**
-   * Reads a long answer piece by piece. The returned function gets each piece of the body, and
-   * `read` then gets an empty one. It is called again if the request is repeated.
+   * Reads a long answer piece by piece. The returned function receives each piece of the body, and
+   * `read` is then called with an empty body. If the request is sent again, `stream` is called
+   * again.
    */
   readonly stream?: ((bodyBytes: number) => (piece: Uint8Array) => void) | undefined
 }
@@ -50,13 +51,14 @@ export async function ask<T>(
     const message = { operation: request.operation, path: request.path, server: driver.server }
     return await diagnostics.trace(message, () => promise(driver, request, signal))
   } catch (error) {
-    // The error was created when the answer arrived. Only here does V8 know the async callers.
+    // The error was created when the answer arrived, so its stack trace doesn't show the caller.
+    // Capture the trace again here, where V8 knows the async callers.
     if (error instanceof ZkError) (Error as StackOwner).captureStackTrace?.(error, ask)
     throw error
   }
 }
 
-/** V8 has this function, other engines may not. */
+/** V8 has `Error.captureStackTrace`, but other JavaScript engines may not. */
 type StackOwner = ErrorConstructor & {
   readonly captureStackTrace?: (error: Error, below: unknown) => void
 }

@@ -1,5 +1,6 @@
 /**
- * Decides when a client reconnects, and when it settles for a read-only server without a quorum.
+ * Decides when a client reconnects, and when it falls back to a read-only server, which has no
+ * quorum.
  */
 
 import { backoffMs } from '../lib/base/backoff.ts'
@@ -29,8 +30,8 @@ export class Attempts {
   }
 
   /**
-   * Whether so many servers have refused the session that the client should ask for a temporary
-   * one. With `isUrgent`, one refusal is enough.
+   * Whether so many servers have refused the session that the client should ask a read-only server
+   * for a temporary session. With `isUrgent`, one refusal is enough.
    */
   isRefused(isUrgent: boolean): boolean {
     return this.#refusals >= (isUrgent ? 1 : REFUSALS_MAX)

@@ -11,7 +11,7 @@ import { type Asked, ZkError, type ZkErrorCode } from './errors.ts'
 
 /** One request, and the handlers of its answer. */
 export interface Call extends Asked {
-  /** Its operation code. */
+  /** The opcode of the request. */
   readonly type: number
   /** True for a write, which is never sent twice. */
   readonly isWrite: boolean
@@ -30,8 +30,8 @@ export class PendingCall {
   /** Number of connections that were lost while this request was pending. */
   losses = 0
   /**
-   * True once the caller has got a result or an error. If the request was sent, its answer is still
-   * expected in order.
+   * True once the caller has received a result or an error. If the request was already sent, it
+   * stays in the queue, because the server will still answer it in order.
    */
   isOver = false
 
@@ -42,8 +42,9 @@ export class PendingCall {
 }
 
 /**
- * A read fails once this many connections were lost while it was pending. The read may be the
- * cause, and repeating it would harm the other requests.
+ * A read fails once this many connections were lost while it was pending. The read itself may be
+ * what breaks the connection, and sending it again and again would make the other requests fail
+ * too.
  */
 const LOSSES_MAX = 3
 const XID_MAX = 0x7fff_ffff
@@ -96,8 +97,8 @@ export class Calls {
   }
 
   /**
-   * Passes an answer to the oldest sent request. Throws JuteError if the xids differ, because later
-   * answers cannot be trusted then.
+   * Passes an answer to the oldest sent request. Throws JuteError if the answer's xid isn't that
+   * request's xid, because later answers could then not be matched to their requests either.
    */
   answer(xid: number, err: number, reader: Reader): void {
     const pending = this.#sent.peek()
@@ -164,7 +165,10 @@ export class Calls {
   }
 }
 
-/** Adds a request. If that is not possible, adds nothing and returns the reason. */
+/**
+ * Encodes a request and appends it to `requests`. If the request is invalid or too large, appends
+ * nothing and returns the reason.
+ */
 function fault(
   requests: RequestFrames,
   { call, xid }: PendingCall,

@@ -1,7 +1,8 @@
 /**
  * Lists the children of a znode with little memory. The protocol has no paging, and the reply may
- * have hundreds of megabytes. So the names are sorted into buckets by their hash while the reply
- * arrives. Each read keeps only some buckets, and a long list is read several times.
+ * have hundreds of megabytes. So the names are divided into buckets by their hash while the reply
+ * arrives. Each getChildren request keeps the names of only some buckets, and a long list is
+ * requested several times until all buckets are covered.
  */
 import { FrameCutter } from '../lib/wire/frame.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
@@ -19,8 +20,8 @@ export interface Requester {
 const BUCKET_BITS = 4
 const BUCKETS: number = 1 << BUCKET_BITS
 /**
- * The first read keeps a list only up to this size, because a walk opens hundreds of lists at once.
- * For a longer list, it only records the size.
+ * The first read keeps the names only if the list is at most this large, because a walk of a
+ * subtree opens hundreds of lists at once. For a larger list, the first read only records the size.
  */
 const SHORT_BYTES: number = 16 << 10
 /** The size of the count at the start of a reply. */
@@ -61,7 +62,7 @@ export class ChildNameReader {
     return this.#nextBucket < BUCKETS
   }
 
-  /** The names of the last read, in no particular order. */
+  /** Returns the next name that the last read has kept. The names come in no particular order. */
   next(): IteratorResult<string, undefined> {
     const names = this.#names
     if (names === undefined || names.remaining === 0) return { done: true, value: undefined }
@@ -69,7 +70,8 @@ export class ChildNameReader {
   }
 
   /**
-   * Replaces the kept names with the next ones: about `maxBytes` of them, but at least one bucket.
+   * Reads the list again, and replaces the kept names with those of the next buckets. Keeps about
+   * `maxBytes` of names, but at least one bucket.
    */
   async readMore(path: string, maxBytes: number): Promise<void> {
     await this.#read(path, bytes => Math.max(1, Math.floor((BUCKETS * maxBytes) / bytes)))
@@ -87,7 +89,7 @@ export class ChildNameReader {
         this.#kept = undefined
         return () => {}
       }
-      // Buckets differ a little in size.
+      // Allocate 10% more than the average, because buckets differ a little in size.
       this.#kept ??= new Writer(Math.ceil((1.1 * bodyBytes * (to - from)) / BUCKETS))
       return collector(this.#kept, from, to)
     }
@@ -113,7 +115,7 @@ export class ChildNameReader {
 /** Fills `kept` with the names of the buckets [from, to). */
 function collector(kept: Writer, from: number, to: number): (piece: Uint8Array) => void {
   kept.clear()
-  // Like a frame, each name follows its length.
+  // Each name is preceded by its length, just like a frame, so FrameCutter can split the names.
   const names = new FrameCutter(
     {
       frame: (bytes, start, end) => {

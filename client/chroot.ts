@@ -21,7 +21,8 @@ export class Chroot {
   full(operation: string, path: string, suffix: string = ''): string {
     const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
-    // With a suffix, '/' is the beginning of a child's name, not the root itself.
+    // For a sequential znode, which is checked with a suffix, the path '/' means a child of the
+    // root whose name is only the number. So the slash must be kept.
     return suffix === '' ? this.add(path) : this.prefix + path
   }
 

@@ -46,8 +46,10 @@ export interface Identity {
 }
 
 /**
- * A session with an ensemble. Requests are pipelined and executed in order. A request that fails
- * rejects with ZkError, and none waits longer than the session timeout.
+ * A client with one session on a ZooKeeper ensemble. Create it with `connect`. You can send many
+ * requests without waiting for their answers, and the server executes them in the order of the
+ * calls. A request that fails rejects with ZkError, and no request waits longer than the session
+ * timeout.
  */
 export class ZkClient {
   readonly #driver: Driver
@@ -64,7 +66,10 @@ export class ZkClient {
     return this.#driver.session.state
   }
 
-  /** True once the client was closed, or its session has expired and `renew` is off. */
+  /**
+   * True once the client can't be used any more: it was closed, or its session has expired and the
+   * option `renew` is off.
+   */
   get isOver(): boolean {
     return this.#driver.session.isOver
   }
@@ -89,24 +94,29 @@ export class ZkClient {
     return this.#driver.session.credentials
   }
 
-  /** The zxid of the newest answer, which identifies the latest state that this client has seen. */
+  /**
+   * The highest zxid (transaction id) in any answer so far. It identifies the latest state of the
+   * data that this client has seen.
+   */
   get lastZxid(): bigint {
     return this.#driver.session.lastZxid
   }
 
   /**
-   * True if the session may have expired, because the leader may not have heard from this client
-   * within the session timeout. Its ephemeral znodes and locks may then be gone.
+   * True if the session may have expired, because the client can't be sure that the leader has
+   * heard from it within the session timeout. The session's ephemeral znodes and locks may then be
+   * gone.
    */
   get isInDoubt(): boolean {
     return this.#driver.isInDoubt
   }
 
   /**
-   * Keeps `isInDoubt` accurate even if the server has lost contact with the leader but still
-   * answers. The client then sends a sync ten times per session timeout, and counts only answers
-   * that come from the leader. Call this method before you create the ephemeral znode, as the lock
-   * recipe does. Returns a function that ends the guard.
+   * Keeps `isInDoubt` accurate even if the connected server has lost contact with the leader but
+   * still answers requests. While the guard is active, the client sends a sync ten times per
+   * session timeout, and only answers that involve the leader count as proof that the session is
+   * alive. If you rely on an ephemeral znode, call this method before you create that znode, as the
+   * lock recipe does. Returns a function that ends the guard.
    */
   guardSession(): () => void {
     return this.#driver.guard()
@@ -128,9 +138,9 @@ export class ZkClient {
   }
 
   /**
-   * Waits before a refused request is repeated: up to 0.1 s after the first failure, twice as long
-   * after each further one, and at most 2 s. The wait ends early when the state of the client
-   * changes.
+   * Pauses before you retry a request that the server has refused. `failures` is the number of
+   * failed attempts so far. The pause lasts up to 0.1 s after the first failure, doubles with each
+   * further failure, and is at most 2 s. It ends early when the state of the client changes.
    */
   async backOff(failures: number, options: Abortable = NO_OPTIONS): Promise<void> {
     const asked = { operation: 'backOff', path: undefined }
@@ -154,8 +164,8 @@ export class ZkClient {
   }
 
   /**
-   * Closes the session after all pending requests. Its ephemeral znodes are deleted at once. Gives
-   * up after three seconds if no server answers.
+   * Waits for all pending requests, and then closes the session. The server deletes the session's
+   * ephemeral znodes at once. If no server answers, the client stops waiting after three seconds.
    */
   async close(): Promise<void> {
     const { session } = this.#driver
@@ -236,9 +246,9 @@ export class ZkClient {
   }
 
   /**
-   * Reads a znode, passes its content to `change`, and writes the result. Starts again if another
-   * client has written in between. If the znode is missing, `change` gets undefined and the znode
-   * is created. Returns the new content.
+   * Reads a znode, passes its content to `change`, and writes the result. If another client has
+   * written to the znode in the meantime, reads it again and calls `change` again. If the znode is
+   * missing, `change` gets undefined and the znode is created. Returns the new content.
    */
   async update(
     path: string,
@@ -287,7 +297,10 @@ export class ZkClient {
     return await this.#ask('setAcl', path, fields, options)
   }
 
-  /** Executes all operations or none. Rejects with MultiError if one fails. */
+  /**
+   * Executes the operations as one transaction, so that either all of them are applied or none is.
+   * Build the operations with `op`. Rejects with MultiError if one of them fails.
+   */
   async multi<const T extends readonly multi.WriteOp<unknown>[]>(
     ops: T,
     options: Abortable = NO_OPTIONS,
@@ -316,8 +329,8 @@ export class ZkClient {
   // ----------------------------------------------------------------------------------- reading
 
   /**
-   * Returns the stat of a znode, or undefined if the znode does not exist. In that case, a watch
-   * reports its creation.
+   * Returns the stat of a znode, or undefined if the znode does not exist. If you set a watch on a
+   * missing znode, the watch fires when the znode is created.
    */
   async exists(path: string, options: Watched = NO_OPTIONS): Promise<Stat | undefined> {
     checkOptions(options, RULES.watched, { operation: 'exists', path }, arguments[2])
@@ -378,8 +391,8 @@ export class ZkClient {
   }
 
   /**
-   * Runs several getData and getChildren operations on one consistent state. If a read fails, its
-   * result is the error.
+   * Runs several getData and getChildren operations on one consistent state. If one of the reads
+   * fails, the result has a ZkError at its position.
    */
   async multiRead<const T extends readonly multi.ReadOp<unknown>[]>(
     ops: T,
@@ -432,8 +445,8 @@ export class ZkClient {
   }
 
   /**
-   * Sends a raw request, for operations that have no method here. `write` adds the fields after the
-   * header, and `read` parses the answer. The chroot is not applied, so use full paths.
+   * Sends a raw request, for operations that this class has no method for. `write` adds the fields
+   * after the header, and `read` parses the answer. The chroot is not applied, so use full paths.
    */
   async request<T>(request: Request<T>, options: Abortable = NO_OPTIONS): Promise<T> {
     checkOptions(options, ABORTABLE, request, arguments[2])
@@ -449,8 +462,8 @@ export class ZkClient {
   }
 
   /**
-   * Replaces the quota of a subtree. Servers enforce only hard limits, and only with
-   * `enforceQuota=true`.
+   * Replaces the quota of a subtree. Servers enforce only the hard limits, and only if they are
+   * configured with `enforceQuota=true`.
    */
   async setQuota(path: string, limits: QuotaLimits): Promise<void> {
     checkNoMore(arguments[2], { operation: 'setQuota', path })
@@ -465,8 +478,8 @@ export class ZkClient {
   // ----------------------------------------------------------------------------------- watching
 
   /**
-   * Watches all events at a path until the watch is closed. Read the events with `for await`, or
-   * pass a callback as the option `watch`.
+   * Sets a persistent watch, which reports every event at a path until you close the watch. Read
+   * the events with `for await`, or pass a callback as the option `watch`.
    */
   async addWatch(path: string, options: WatchOptions = NO_OPTIONS): Promise<Watch> {
     checkOptions(options, RULES.watch, { operation: 'addWatch', path }, arguments[2])
@@ -487,8 +500,9 @@ export class ZkClient {
   }
 
   /**
-   * Yields the content of a znode now and after each change. Yields undefined while the znode does
-   * not exist. A slow loop misses intermediate values, but never the latest.
+   * Yields the current content of a znode, and then the new content after each change. Yields
+   * undefined while the znode does not exist. If your loop is slower than the changes, it skips
+   * intermediate values, but it always gets the latest one.
    */
   follow(
     path: string,

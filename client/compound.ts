@@ -59,7 +59,8 @@ export async function below<T>(
     try {
       return await request()
     } catch (error) {
-      // The root is missing only if it is a chroot, which lies outside the client's subtree.
+      // The client's root can be missing only if it is a chroot. The client can't create that
+      // znode, because its parent lies outside the chroot.
       if (!hasCode(error, 'noNode') || parent === '' || parent === '/') throw error
       // Create from the bottom up, because the client may have no permissions on the existing
       // ancestors.
@@ -70,8 +71,9 @@ export async function below<T>(
 }
 
 /**
- * Creates a znode exactly once, even if answers are lost: `create` is repeated only if no znode has
- * its unique name. The names are those of Curator's protection mode.
+ * Creates a znode exactly once, even if answers are lost. The znode gets a unique name, and
+ * `create` is repeated only if no znode with that name exists. The name has the same format as in
+ * Curator's protection mode.
  */
 export async function createProtected(
   zk: Znodes,
@@ -87,7 +89,8 @@ export async function createProtected(
       return await create(childOf(parent, prefix))
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
-      // Look for the znode even after an abort, because the caller must then delete it.
+      // Look for the znode even if the signal has aborted, because a znode that was created must
+      // then be deleted again.
       const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
       await retry.after(error)
@@ -96,7 +99,7 @@ export async function createProtected(
 }
 
 async function find(zk: Znodes, parent: string, prefix: string): Promise<Created | undefined> {
-  // The server may be behind the one that has created the znode.
+  // The current server may lag behind the server that created the znode.
   await zk.sync(parent)
   const names = (await unless('noNode', zk.getChildren(parent)))?.children ?? []
   for (const path of names.filter(n => n.startsWith(prefix)).map(n => childOf(parent, n))) {
@@ -117,7 +120,8 @@ export async function createWith(
   data: Data,
   { parents, protected: isProtected, signal, ...options }: Plain & Compound,
 ): Promise<Created> {
-  // If the parents got an ACL that forbids children, nothing could be created below the first one.
+  // Give the parents the znode's ACL only if that ACL allows creating children. Otherwise nothing
+  // could be created below the topmost new parent.
   const acl = options.acl?.some(({ perms }) => perms & Perms.create) ? options.acl : undefined
   const create = (at: string, more: Pick<Plain, 'signal'>): Promise<Created> => {
     const request = (): Promise<Created> => zk.create(at, data, { ...options, ...more })
@@ -126,7 +130,8 @@ export async function createWith(
   if (!isProtected) return await create(path, { signal })
   if (signal?.aborted === true) throw signal.reason
   const created = createProtected(zk, path, at => create(at, {}), signal)
-  // The caller never learns the name, so it could not delete the znode.
+  // After an abort, delete the znode here. The caller never learns its name, and so can't delete
+  // it.
   return await orAbort(created, signal, own => persist(zk, () => zk.delete(own.path)))
 }
 
@@ -137,8 +142,9 @@ export interface Compound {
    */
   readonly parents?: boolean | undefined
   /**
-   * Puts `_c_`, a UUID and `-` before the name, as Curator does. After a lost answer the client finds
-   * the znode by that name, so a sequential znode is created exactly once.
+   * Makes sure that a sequential znode is created exactly once, even if the connection is lost. As
+   * in Curator, the znode's name gets a prefix of `_c_`, a UUID and `-`. If the answer is lost, the
+   * client looks for that prefix to find out whether the znode was created.
    */
   readonly protected?: boolean | undefined
 }
@@ -157,7 +163,10 @@ export async function createOrSet(
   }
 }
 
-/** Returns the data that was written, and the stat after that. */
+/**
+ * Implements `ZkClient.update`. Returns the data that was written, and the znode's stat after the
+ * write.
+ */
 export async function update(
   zk: Znodes,
   path: string,
@@ -192,7 +201,8 @@ export async function deleteTree(zk: Znodes, path: string, options: Versioned): 
     for (let isEmpty = false; !isEmpty; ) isEmpty = await deleteBelow(zk, path, signal)
     return
   }
-  // Servers check the permission and the version before the children, so a refusal deletes nothing.
+  // Try to delete the znode itself first. Servers check the permission and the version before they
+  // check for children, so if either is wrong, this fails before any descendant is deleted.
   while (!(await isDeleted(zk.delete(path, options)))) await deleteBelow(zk, path, signal)
 }
 

@@ -78,9 +78,10 @@ export class Connection {
   }
 
   /**
-   * When the client gives up on this server. The server measures the session timeout from the last
-   * request that it received, and neither a notification nor a late answer proves that requests
-   * still reach it.
+   * When the client gives up on this server. The time counts from when the last answered request
+   * was sent, because the server measures the session timeout from the last request that it
+   * received. A notification or a late answer doesn't prove that new requests still reach the
+   * server.
    */
   giveUpAtMs(timeoutMs: number): number {
     return this.#reachedMs + (timeoutMs * 2) / 3

@@ -1,21 +1,26 @@
 /**
- * Tracks until when a session certainly exists, which is one session timeout after the leader last
- * heard of the client. A follower answers at once, but tells the leader only with the next ping
- * between them (client.md "Session expiry"). So a request counts as contact with the leader only
- * when the same server has answered a much later one.
+ * Tracks the time until which a session certainly exists: one session timeout after the leader last
+ * heard of the client. A follower answers a request at once, but reports the session's activity to
+ * the leader only with the next ping between the two servers (client.md "Session expiry"). So a
+ * request counts as contact with the leader only when the same server has answered another request
+ * that was sent much later.
  */
 import { Xid } from '../lib/wire/opcodes.ts'
 
 /**
- * The share of the session timeout within which a follower reports a request to the leader. That
- * takes half a tick, and a session lasts at least two ticks unless `minSessionTimeout` is lowered.
+ * The fraction of the session timeout within which a follower reports a request to the leader.
+ * Reporting takes up to half a tick, and a session timeout is at least two ticks unless
+ * `minSessionTimeout` is lowered.
  */
 const REPORT_SHARE = 0.3
-/** The share of the timeout between two probes of a guarded session. */
+/**
+ * The interval between two probes (syncs) of a guarded session, as a fraction of the session
+ * timeout.
+ */
 const PROBE_SHARE = 0.1
-/** The share of the timeout for which a guarded session waits for a silent server. */
+/** How long a guarded session waits for a silent server, as a fraction of the session timeout. */
 const SILENCE_SHARE = 0.3
-/** Only one request is remembered within this share of the timeout. */
+/** The minimum interval between two remembered requests, as a fraction of the session timeout. */
 const SAMPLE_SHARE = 0.02
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -24,7 +29,8 @@ const NEVER = Number.POSITIVE_INFINITY
 interface Touch {
   readonly sentMs: number
   /**
-   * The leader knows of the request once the server answers another one sent at this time or later.
+   * Once the server answers another request that was sent at this time or later, the leader must
+   * know of this request.
    */
   readonly reportedMs: number
 }
@@ -32,15 +38,18 @@ interface Touch {
 export class Contact {
   /** The leader heard of the client at this time or later. */
   #confirmedMs = Number.NEGATIVE_INFINITY
-  /** The touches of this connection, oldest first. */
+  /** The answered requests of this connection that the leader may not know of yet, oldest first. */
   #touches: Touch[] = []
   /**
-   * The oldest request whose answer will prove more than is known. It is 0 if there is no such
-   * request.
+   * The xid of the unanswered request that is being tracked, because its answer will be new
+   * evidence of contact. It is 0 if there is no such request.
    */
   #xid = 0
   #xidMs = 0
-  /** Pings have no numbers, so only the answer to the last open one counts. */
+  /**
+   * The number of unanswered pings. All pings have the same xid, so only the answer to the last of
+   * them counts as contact.
+   */
   #openPings = 0
   #pingMs = 0
   /** The value of `#confirmedMs` when `doubts` last returned true. */
@@ -100,8 +109,8 @@ export class Contact {
   }
 
   /**
-   * When a guarded session leaves a silent server. It leaves early, so that another server can
-   * confirm the session in time.
+   * Returns when a guarded session gives up on a silent server. It gives up earlier than an
+   * unguarded session, so that another server can confirm the session before it comes into doubt.
    */
   giveUpAtMs(heardMs: number, timeoutMs: number): number {
     if (!this.isGuarded || this.#xid === 0) return NEVER
@@ -114,7 +123,8 @@ export class Contact {
       this.#confirmedMs = sentMs
       return
     }
-    // The leader that the server asked may already have been replaced without knowing it.
+    // A guarded session needs more proof, so probe at once. The server may have asked a leader that
+    // has already been replaced and doesn't know it yet.
     this.#touches.push({ sentMs, reportedMs: nowMs })
     this.#nextProbeMs = nowMs
   }

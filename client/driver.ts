@@ -1,4 +1,4 @@
-/** Connects a session with a clock, timers and a transport. */
+/** Connects the state machine of a session to a clock, timers and a transport. */
 
 import { backoffMs } from '../lib/base/backoff.ts'
 import type { Alarm, Clock, Timers } from '../lib/base/ports.ts'
@@ -47,7 +47,7 @@ export interface StateMessage {
   readonly sessionId: bigint | undefined
 }
 
-/** Publishes the client's requests and states to tracing and metrics tools. */
+/** Publishes the client's requests and state changes to tracing and metrics tools. */
 export interface Diagnostics {
   isTracing(): boolean
   trace<T>(message: RequestMessage, request: () => Promise<T>): Promise<T>
@@ -250,8 +250,8 @@ export class Driver implements SessionOutputs {
     const { timers } = this.#ports
     this.#alarm = timers.after(Math.max(0, wakeAtMs - this.#nowMs()), () => {
       this.#alarmAtMs = Number.POSITIVE_INFINITY
-      // If the process was suspended, data that has arrived meanwhile is handled before any
-      // timeout.
+      // Wait one more turn of the event loop. If the process was suspended, the data that arrived
+      // in the meantime is then handled before any timeout.
       timers.after(0, () => {
         this.session.tick(this.#nowMs())
         this.#arm()

@@ -2,7 +2,9 @@
 import { ErrorCode, errorName } from '../lib/wire/errors.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 
-/** ZooKeeper's names of errors, in camel case: `noNode`, `badVersion`, `sessionExpired`. */
+/**
+ * The name of a ZooKeeper error in camel case, such as `noNode`, `badVersion` or `sessionExpired`.
+ */
 export type ZkErrorCode = Exclude<keyof typeof ErrorCode, 'ok'>
 
 /** Explanations for codes whose name isn't self-explanatory. */
@@ -42,7 +44,7 @@ function reasonOf(code: ZkErrorCode): string {
 
 /** The request to which an error belongs. */
 export interface Asked {
-  /** The client's method, such as `getData`. */
+  /** The name of the client method that was called, such as `getData`. */
   readonly operation: string
   /** The path as the caller gave it, relative to the chroot. */
   readonly path: string | undefined
@@ -60,13 +62,13 @@ export interface ErrorDetails {
  */
 export class ZkError extends Error {
   readonly code: ZkErrorCode
-  /** The explanation in `message`, without the request and the code. */
+  /** Why the request failed. This is `message` without the operation, the path and the code. */
   readonly reason: string
   readonly operation: string
   readonly path: string | undefined
   /**
-   * True if the answer was lost, so the change may have been made. False if the change certainly
-   * wasn't made.
+   * True if the request was a write whose answer was lost, so the server may have applied it. False
+   * if the request certainly changed nothing.
    */
   readonly mayHaveHappened: boolean
 

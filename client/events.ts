@@ -6,8 +6,8 @@ export type StateListener = (state: SessionState, error: ZkError | undefined) =>
 
 /**
  * The events of a client. `state` fires on every change of the session's state, and an event named
- * after a state fires when the session enters that state. `doubt` and `certain` fire when
- * `isInDoubt` becomes true and false.
+ * after a state fires when the session enters that state. `doubt` fires when `isInDoubt` becomes
+ * true, and `certain` fires when it becomes false.
  */
 export type ClientEvent = 'state' | SessionState | 'doubt' | 'certain'
 
@@ -23,7 +23,7 @@ const EVENTS: readonly ClientEvent[] = [
 ]
 
 export class Events {
-  /** The listeners of each event. A listener's value is true if it is called only once. */
+  /** The listeners of each event. Each listener maps to true if it must be called only once. */
   readonly #listeners = new Map(EVENTS.map(event => [event, new Map<StateListener, boolean>()]))
 
   /**

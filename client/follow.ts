@@ -17,8 +17,8 @@ interface Options {
 }
 
 /**
- * Yields the content of a znode after each change. The watch that `watch` creates must end when the
- * client does.
+ * Yields the content of a znode after each change. `watch` must return a Watch that ends when the
+ * client is closed or its session expires.
  */
 export async function* follow(
   client: Readable,
@@ -80,7 +80,7 @@ async function read(client: Readable, path: string, options: Options): Promise<F
     if (!isWatchRefusal(error)) throw error
     refusal = error
   }
-  // The znode may have been deleted in between. The watch reports that.
+  // The znode may have been deleted since `exists` answered. The watch will report that deletion.
   const value = await unless('noNode', client.getData(path, { ...options, watch: undefined }))
   return { value, refusal }
 }

@@ -21,7 +21,7 @@ export interface AuthInfo {
   readonly auth: Uint8Array
 }
 
-/** A user for SASL with DIGEST-MD5. */
+/** The user name and password for logging in with SASL DIGEST-MD5. */
 export interface SaslUser {
   readonly user: string
   readonly password: string
@@ -40,15 +40,18 @@ export interface TicketSource {
 export class LoginInterrupted extends Error {}
 
 /**
- * Checks the arguments of `addAuth`, and throws ZkError if they can't be encoded. Otherwise they
- * would fail on every connection, long after the call.
+ * Checks the arguments of `addAuth`, and throws ZkError if they can't be encoded. Without this
+ * check, invalid credentials would cause an error on every new connection, long after the call.
  */
 export function authInfoOf(scheme: string, auth: string | Uint8Array, asked: Asked): AuthInfo {
   if (typeof scheme === 'string') return { scheme, auth: bytesOf(auth, asked) ?? EMPTY }
   throw new ZkError('badArguments', asked, { reason: 'the scheme must be a string' })
 }
 
-/** An identity. `waiting` is the caller of `addAuth`, and is set until the first answer arrives. */
+/**
+ * Credentials that were added to the session. `waiting` holds the callback of `addAuth` until the
+ * server has answered for the first time.
+ */
 interface Entry extends AuthInfo {
   waiting: { readonly done: (error?: ZkError) => void; readonly deadlineMs: number } | undefined
 }
@@ -90,7 +93,8 @@ export class Login {
 
   /**
    * Starts the login on a new connection. Returns whether a SASL exchange has begun, which must
-   * finish first. With Kerberos, it continues when `ticketCame` is called.
+   * finish before other requests are sent. With Kerberos, the exchange continues when `ticketCame`
+   * is called.
    */
   begin(requests: RequestFrames, askForTicket: () => void): boolean {
     this.#unanswered = []
@@ -153,7 +157,7 @@ export class Login {
     for (const entry of this.#entries) this.#send(entry, requests)
   }
 
-  /** Adds an identity. With `requests`, it is sent at once. */
+  /** Adds credentials to the session. If `requests` is given, they are also sent at once. */
   add(
     info: AuthInfo,
     deadlineMs: number,
@@ -167,7 +171,8 @@ export class Login {
 
   /**
    * Handles the answer to an auth packet. Throws ZkError if the server refuses the identity. The
-   * server then ends the connection, and would end the next one too.
+   * error is final, because the server then closes the connection, and would close every later
+   * connection too.
    */
   authAnswered(err: number): void {
     const entry = this.#unanswered.shift()

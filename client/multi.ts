@@ -26,7 +26,10 @@ import {
 export interface Op<T> extends Asked, PathRequest {
   readonly path: string
   readonly kind: 'write' | 'read'
-  /** Appended to the path before the path is checked. */
+  /**
+   * Text that is appended to the path before the path is validated. It stands for the number of a
+   * sequential znode.
+   */
   readonly suffix?: string
   readonly read: (result: MultiResult, chroot: Chroot) => T
 }
@@ -39,12 +42,12 @@ export type Results<T extends readonly Op<unknown>[]> = {
   -readonly [K in keyof T]: T[K] extends Op<infer R> ? R : never
 }
 
-/** Like `Results`, but each operation may fail separately. */
+/** The results of a `multiRead`, in order. A read that has failed has a ZkError as its result. */
 export type ReadResults<T extends readonly Op<unknown>[]> = {
   -readonly [K in keyof T]: T[K] extends Op<infer R> ? R | ZkError : never
 }
 
-/** The error of a multi. None of its operations was executed. */
+/** The error of a failed `multi`. None of its operations was applied. */
 export class MultiError extends ZkError {
   /**
    * The index of the operation that failed. `operation` and `path` also describe that operation.
@@ -58,7 +61,7 @@ export class MultiError extends ZkError {
   }
 }
 
-/** Builds the operations for `multi` and `multiRead`. */
+/** Functions that build the operations for `multi` and `multiRead`. */
 export const op: {
   readonly create: (path: string, data?: Data, options?: CreateOptions) => WriteOp<Created>
   readonly delete: (path: string, version?: number) => WriteOp<undefined>

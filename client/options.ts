@@ -8,8 +8,8 @@ import { CREATE_RULES, type CreateOptions } from './znodes.ts'
 
 export interface Abortable {
   /**
-   * Stops waiting for the answer. A request that was already sent may still take effect on the
-   * server.
+   * When this signal aborts, the call stops waiting for the answer and rejects. A request that was
+   * already sent may still take effect on the server.
    */
   readonly signal?: Signal | undefined
 }
@@ -21,16 +21,17 @@ export interface Versioned extends Abortable {
 
 export interface Watched extends Abortable {
   /**
-   * Sets a one-shot watch. The function is called once, at the next change of what this request has
-   * read.
+   * Sets a one-shot watch. The function is called once, when the data or the list of children that
+   * this request has read changes.
    */
   readonly watch?: Watcher | undefined
 }
 
 export interface DeleteOptions extends Versioned {
   /**
-   * Deletes everything below the znode first, with many requests. If one fails, the znodes that
-   * were deleted before stay deleted. `/` itself and `/zookeeper` are never deleted.
+   * Also deletes all descendants of the znode. This takes many requests and isn't atomic: if one
+   * request fails, the znodes that were already deleted stay deleted. `/` itself and `/zookeeper`
+   * are never deleted.
    */
   readonly recursive?: boolean | undefined
 }
@@ -51,7 +52,8 @@ export interface RemovalOptions extends Abortable {
    */
   readonly local?: boolean | undefined
   /**
-   * Removes only this watcher, at once. It isn't an error if the watcher has already been removed.
+   * Removes only the watch with this callback, which gets no more events from then on. It isn't an
+   * error if that watch has already been removed.
    */
   readonly watch?: Watcher | undefined
 }
@@ -70,7 +72,10 @@ export interface Reconfiguration extends Abortable {
   readonly joining?: readonly string[] | undefined
   /** The ids of the members to remove. */
   readonly leaving?: readonly number[] | undefined
-  /** All server lines of the new ensemble, instead of `joining` and `leaving`. */
+  /**
+   * The `server.N=` lines of all members of the new ensemble. Use this instead of `joining` and
+   * `leaving`.
+   */
   readonly members?: readonly string[] | undefined
   /**
    * Makes the change conditional: it fails unless the current configuration has this `version=`.

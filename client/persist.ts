@@ -1,4 +1,4 @@
-/** Repeats requests that fail only because of the present connection, server or session. */
+/** Retries requests that have failed only because of the current connection, server or session. */
 import { isWatchRefusal, ZkError, type ZkErrorCode } from './errors.ts'
 
 /** The part of an AbortSignal that the client uses. */
@@ -47,8 +47,8 @@ export function isRefusal(error: unknown): boolean {
 }
 
 /**
- * Whether the request can succeed later, with the same client. A full quota is reported to the
- * caller instead.
+ * Whether a retry with the same client can succeed. An exceeded quota isn't retried, so that the
+ * caller learns of it.
  */
 export function isRetryable(zk: Pick<RetryClient, 'isOver'>, error: unknown): boolean {
   return (hasCode(error, ...TRANSIENT_ERRORS, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
@@ -69,9 +69,13 @@ export class Retry {
     this.#signal = signal
   }
 
-  /** Resolves when the next attempt is due. Rejects with the reason of the signal. */
+  /**
+   * Resolves when the next attempt is due. If the signal has aborted, rejects with the signal's
+   * reason.
+   */
   async after(error: unknown): Promise<void> {
-    // After other errors, the request waits for the next connection, which has its own back-off.
+    // Other errors need no pause here. The retry waits for the next connection, and reconnecting
+    // has its own back-off.
     if (isRefusal(error) || hasCode(error, 'sessionMoved')) {
       await this.#zk.backOff(++this.#refusals, { signal: this.#signal })
     }

@@ -9,11 +9,14 @@ import type { Data, ZnodeData } from './znodes.ts'
 
 export interface QuotaLimits {
   /**
-   * The soft limit for the number of znodes, including the top of the subtree. Above it, servers
-   * log warnings.
+   * The soft limit for the number of znodes in the subtree, including its root. If the limit is
+   * exceeded, servers only log warnings.
    */
   readonly count?: number | undefined
-  /** The soft limit for the bytes of data. Above it, servers log warnings. */
+  /**
+   * The soft limit for the total size of the subtree's data, in bytes. If the limit is exceeded,
+   * servers only log warnings.
+   */
   readonly bytes?: number | undefined
   /**
    * The hard limit for the number of znodes. Servers refuse requests that would exceed a hard
@@ -68,7 +71,7 @@ export async function setQuota(znodes: Znodes, path: string, limits: QuotaLimits
     await unless('nodeExists', znodes.create(end < 0 ? top : top.slice(0, end)))
     if (end < 0) break
   }
-  // The server counts the subtree when the second znode is created.
+  // The server computes the subtree's current usage when the second of these znodes is created.
   await znodes.multi([
     op.create(`${top}/${LIMITS_NAME}`, text),
     op.create(`${top}/${STATS_NAME}`, text),

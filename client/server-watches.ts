@@ -1,7 +1,8 @@
 /**
  * Tracks the watches that the current server holds for this client. Before 3.9, Apache keeps one
  * mode for each path and connection, so a one-shot watch replaces a persistent or recursive one
- * (ZOOKEEPER-4466). Therefore a read asks for no watch where a persistent one reports the event.
+ * (ZOOKEEPER-4466). Therefore a read doesn't ask the server for a one-shot watch if a persistent
+ * watch already reports the same events.
  */
 
 /**
@@ -12,7 +13,7 @@ export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'recursive'
 
 export type LastingKind = 'persistent' | 'recursive'
 
-/** Which watches `removeWatches` removes. */
+/** The type of the watches that `removeWatches` should remove. */
 export type WatchType = 'children' | 'data' | 'any' | LastingKind
 
 export const PERSISTENT_KINDS: readonly LastingKind[] = ['persistent', 'recursive']
@@ -20,8 +21,8 @@ export const PERSISTENT_KINDS: readonly LastingKind[] = ['persistent', 'recursiv
 /** The persistent and recursive watches on the server, by their full paths. */
 export class ServerWatches {
   /**
-   * Updated when a request is written, so it shows what the server will have when the next request
-   * arrives.
+   * The watched paths of each kind. They are updated as soon as a request is written, so they show
+   * the watches that the server will have when the next request arrives.
    */
   readonly #paths = { persistent: new Set<string>(), recursive: new Set<string>() }
 
@@ -49,8 +50,9 @@ export class ServerWatches {
   }
 
   /**
-   * The watches that can be removed while the client still needs those of `used`. Servers before 3.9
-   * know only `children`, `data` and `any`, and remove persistent watches with each of them.
+   * Returns the types of watches that can be removed from the server, given that the client still
+   * needs the kinds in `used`. Servers before 3.9 know only the types `children`, `data` and `any`,
+   * and each of these also removes persistent watches.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']

@@ -24,8 +24,8 @@ export type SessionState =
   | 'read-only'
   /**
    * A server has reported that the session expired, or no server was reached for 4/3 of the session
-   * timeout. The ephemeral znodes are lost. This is the final state unless the client opens a new
-   * session.
+   * timeout. The ephemeral znodes are lost. This state is final unless the option `renew` makes the
+   * client open a new session.
    */
   | 'expired'
   | 'closed'
@@ -89,10 +89,13 @@ const NO_PASSWORD: Uint8Array = new Uint8Array(16)
 const ATTEMPT_MAX_MS = 5000
 /** How long `close` waits for a server's confirmation. */
 const CLOSE_MAX_MS = 3000
-/** How long requests are held back for a move to another server. */
+/** How long new requests are held back at most while the client moves to another server. */
 const MOVE_MAX_MS = 2000
 const CLOSE = { operation: 'close', path: undefined }
-/** The client ends a session after this many timeouts without a server, as in ZOOKEEPER-4508. */
+/**
+ * If the client reaches no server for this many session timeouts, it considers its session expired,
+ * as in ZOOKEEPER-4508.
+ */
 const EXPIRY_TIMEOUTS = 4 / 3
 const WATCHES_REFUSED: readonly number[] = [ErrorCode.quotaExceeded, ErrorCode.throttledOp]
 const NEVER = Number.POSITIVE_INFINITY
@@ -131,7 +134,7 @@ export class Session {
   #phase: Phase = 'backoff'
   #nowMs = 0
   /**
-   * The time at which the phase has taken too long, or the wait before the next attempt is over.
+   * When the current phase times out. In the phase `backoff`, this is when the next attempt starts.
    */
   #phaseEndMs = 0
   /** When ConnectRequest was sent. */
@@ -145,12 +148,16 @@ export class Session {
   /** The latest zxid in any event. */
   #lastEventZxid = 0n
   /**
-   * The deadline of a move: new requests wait until those in flight are answered, then the client
-   * dials another server.
+   * Set while the client is moving to another server, to the deadline of that move. New requests
+   * are held back until those in flight are answered, and then the client connects to the other
+   * server.
    */
   #moveByMs: number | undefined = undefined
   #closeByMs = NEVER
-  /** When the client stops waiting for a server that continues the session. */
+  /**
+   * When the client considers its session expired, unless a server has accepted the session by
+   * then.
+   */
   #expiresAtMs = NEVER
   /** True if `doubted` was reported, or if there is no session. */
   #isDoubted = true
@@ -190,7 +197,10 @@ export class Session {
     return this.#session
   }
 
-  /** The session certainly exists until this time, as far as the clocks of both sides agree. */
+  /**
+   * The session certainly exists until this time, assuming that the clocks of the client and the
+   * servers run at the same speed.
+   */
   get certainUntilMs(): number {
     return this.isOver ? Number.NEGATIVE_INFINITY : this.#contact.certainUntilMs(this.#timeoutMs)
   }
@@ -213,14 +223,15 @@ export class Session {
     this.#greetedMs = nowMs
     this.#phase = 'greeting'
     this.#connection.open(nowMs)
-    // With few servers left, three refusals can take longer than the session lasts.
+    // Fall back to a read-only session sooner if the session is about to expire. With few servers
+    // left, waiting for three refusals can take longer than the session lasts.
     const isUrgent = nowMs >= this.#expiresAtMs - this.#timeoutMs
     this.#isTemporarySession =
       this.#options.readOnly && this.#session !== undefined && this.#attempts.isRefused(isUrgent)
     const { id, password } = (this.#isTemporarySession ? undefined : this.#session) ?? NO_SESSION
     this.#connection.requests.connect({
-      // Include the zxids of events. A server that is behind an event would show the state from
-      // before it.
+      // Include the zxids of watch events. Otherwise a lagging server could accept the client, and
+      // show it data from before an event that it has already received.
       lastZxidSeen: maxOf(this.#lastZxid, this.#lastEventZxid),
       timeOut: this.#options.timeoutMs,
       sessionId: id,
@@ -232,8 +243,8 @@ export class Session {
 
   received(bytes: Uint8Array, nowMs: number): void {
     this.#nowMs = nowMs
-    // Report a doubt first, because the timer may be late and these answers may end a doubt that
-    // callers have seen.
+    // If the session has come into doubt, report that before handling the answers. The timer may be
+    // late, so callers may already have seen `isInDoubt`, and these answers may end the doubt.
     this.#emitIfDoubted()
     try {
       this.#connection.received(bytes, nowMs)
@@ -329,7 +340,8 @@ export class Session {
   }
 
   /**
-   * Counts only answers from the leader as contact, until each call has been matched by `unguard`.
+   * Starts counting only answers from the leader as contact. This lasts until `unguard` has been
+   * called once for each call of `guard`.
    */
   guard(nowMs: number): void {
     this.#contact.guard(nowMs, this.#timeoutMs)
@@ -412,7 +424,8 @@ export class Session {
   /** Gives up because no server has accepted the session in time. */
   #unreached(): void {
     this.#expiresAtMs = NEVER
-    // The servers may return with an older state or with none, and would refuse these zxids.
+    // The servers may come back with older data or with none. They would refuse a client that has
+    // seen later zxids, so forget the zxids.
     if (this.#options.renew) [this.#lastZxid, this.#lastEventZxid] = [0n, 0n]
     if (this.#options.renew && this.#session === undefined) return
     this.#expired('the session has expired, because no server was reached within its timeout')
@@ -459,7 +472,8 @@ export class Session {
       this.#attempts.accepted()
       return
     }
-    // Other servers do not know the sessions that a server without a quorum creates.
+    // Keep the session's credentials only if the server has a quorum. A session that a read-only
+    // server creates is unknown to the other servers.
     if (readOnly !== true) {
       this.#session = { id, password: passwd ?? NO_PASSWORD }
       this.#contact.accepted(this.#greetedMs, this.#nowMs)
@@ -509,7 +523,8 @@ export class Session {
     } else if (xid === Xid.auth) {
       this.#login.authAnswered(err)
     } else if (xid === Xid.setWatches && WATCHES_REFUSED.includes(err)) {
-      // Watchers would wait for ever. The next connection asks again, from the same zxid.
+      // Without their watches, watchers would wait forever. Drop the connection, so that the next
+      // one tries to restore the watches from the same zxid.
       this.#drop('the server refuses to restore the watches')
     }
     this.#emitIfCertain()
@@ -546,7 +561,8 @@ export class Session {
     this.#session = undefined
     this.#contact.forget()
     this.#isDoubted = true
-    // Waiting requests may depend on the ephemeral znodes of the old session.
+    // Fail the waiting requests instead of sending them in the new session, because they may depend
+    // on the ephemeral znodes of the old one.
     this.#calls.failAll('sessionExpired', reason)
     this.#become('expired', error)
     // A listener may have closed the client.

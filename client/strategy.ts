@@ -11,17 +11,19 @@ export interface Server {
   readonly address: string
   /** A unique name: `host:port`, or `address:port` if a host has several addresses. */
   readonly name: string
-  /** Mode and latency are known only if the strategy asks for them and the server answers. */
+  /**
+   * `mode` and `latencyMs` are known only if the strategy sets `isAsking` and the server answers.
+   */
   readonly mode: ServerMode | undefined
   readonly latencyMs: number | undefined
 }
 
 /**
- * What a strategy knows about the client that it chooses for. It never changes during the client's
- * lifetime.
+ * Information about the client for which a strategy chooses a server. It never changes during the
+ * client's lifetime.
  */
 export interface Chooser {
-  /** The number of clients that this process has created before, plus a random offset. */
+  /** The number of clients that this process created before this one, plus a random offset. */
   readonly turn: number
   /** A random integer, 0 <= seed < 2^31. */
   readonly seed: number
@@ -29,7 +31,8 @@ export interface Chooser {
 
 /**
  * Returns the servers in the order in which this client should try them. The client prefers the
- * first one and returns to it when possible, so the same servers must always give the same order.
+ * first server, and moves back to it when it is available again. So the function must always return
+ * the same order for the same servers.
  */
 export type Choose = (servers: readonly Server[], client: Chooser) => readonly Server[]
 
@@ -38,8 +41,8 @@ export interface Strategy {
   /** If true, the client asks the servers for their mode and latency before each choice. */
   readonly isAsking?: boolean | undefined
   /**
-   * If true, the client stays with its server until the connection is lost. Set it if the order
-   * differs each time.
+   * If true, the client stays with its server until the connection is lost. Set this if `choose`
+   * may return a different order on each call.
    */
   readonly isStaying?: boolean | undefined
 }

@@ -1,13 +1,13 @@
 /**
- * Walks a subtree depth first, with many requests in flight. It keeps only the names on the way to
- * the present znodes, so the tree may have any width and depth.
+ * Walks a subtree depth first, with many requests in flight. It keeps only the child lists along
+ * the paths that it is currently visiting, so the tree may have any width and depth.
  */
 import { ChildNameReader } from './child-list.ts'
 import { childOf } from './chroot.ts'
 import { hasCode } from './persist.ts'
 
 export interface Entered<T> {
-  /** What the walker keeps about the znode until it leaves it. */
+  /** The walker's own data about the znode, which is kept until the walk leaves the znode. */
   readonly state: T
   readonly children?: ChildNameReader | readonly string[] | undefined
 }
@@ -15,7 +15,10 @@ export interface Entered<T> {
 export interface Walker<T> {
   /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
   enter(path: string, parent: T | undefined): Promise<Entered<T> | undefined>
-  /** Called after all descendants have been left. The walk waits for its result. */
+  /**
+   * Called for a znode after it has been called for all of the znode's descendants. The walk waits
+   * for the result.
+   */
   leave?(path: string, state: T, parent: T | undefined): Promise<void> | void
   /** Called while no request is in flight, with the number of znodes so far. It may throw. */
   progress?(count: number): void

@@ -9,8 +9,9 @@ interface Waiting {
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined }
 
 /**
- * A watch as an async iterable. Events are queued until the loop reads them. The loop ends after
- * `close`, after `break`, and when the client is closed. When the session expires, the loop throws.
+ * A persistent watch, whose events you read with `for await`. Events are queued until the loop
+ * reads them. The loop ends after `close`, after `break`, and when the client is closed. If the
+ * session expires, the loop throws.
  */
 export class Watch implements AsyncIterable<WatchEvent> {
   readonly #onClose: (watch: Watch) => Promise<void>

@@ -19,9 +19,9 @@ export type WatchEventType =
   | 'dataChanged'
   | 'childrenChanged'
   /**
-   * The watch was restored on a new connection. Persistent and recursive watches did not receive
-   * the changes in between, so read again all data that must be current. One-shot watches miss
-   * nothing.
+   * The watch was restored on a new connection. Persistent and recursive watches don't report the
+   * changes that were made while the client was disconnected, so read the data again if it must be
+   * current. One-shot watches miss nothing.
    */
   | 'reconnected'
 
@@ -84,7 +84,10 @@ export class Watches {
     recursive: new Map(),
   }
   readonly #expected = new Map<string, Expectation>()
-  /** Paths whose watches on the server may become unneeded with the next answer or event. */
+  /**
+   * Paths at which a watch on the server may become unnecessary with the next answer or event. Each
+   * path maps to the function that checks it again.
+   */
   readonly #untidy = new Map<string, () => void>()
   /**
    * The path of a `childrenChanged` event that the client has inferred and delivered. Newer servers
@@ -94,8 +97,8 @@ export class Watches {
 
   /**
    * Registers a read that will set a one-shot watch, and returns a function to call when the read
-   * ends. Apache's servers execute reads and writes of different sessions at the same time, so the
-   * event may come before the answer to the read that has set the watch.
+   * ends. This is needed because a watch's event may arrive before the answer to the read that set
+   * the watch: Apache's servers execute reads and writes of different sessions concurrently.
    */
   expect(path: string): () => void {
     const expectation = this.#expected.get(path) ?? { reads: 0, early: [] }
@@ -110,7 +113,7 @@ export class Watches {
 
   /**
    * Adds the watch that a read has set. `stat` is the result of the read, or undefined if the znode
-   * doesn't exist. If the next change was reported already, calls the watcher at once.
+   * doesn't exist. If an event for a later change has already arrived, calls the watcher at once.
    */
   addOnce(
     kind: OnceKind,
@@ -148,8 +151,8 @@ export class Watches {
   }
 
   /**
-   * Returns the watches that can be removed from the server. Calls `again` when there may be more
-   * of them.
+   * Returns the types of watches at this path that can be removed from the server. Calls `again`
+   * later if more watches may have become removable.
    */
   unneeded(path: string, again: () => void): readonly WatchType[] {
     const used = new Set([...ONCE, ...PERSISTENT_KINDS].filter(kind => this.has(kind, path)))
@@ -180,6 +183,7 @@ export class Watches {
     if (name === 'childrenChanged') this.#inferred = undefined
     this.#fire(name, path, zxid, isRepeated)
     // Before 3.9, a recursive watch keeps the server from reporting `childrenChanged` at its path.
+    // So the client infers that event when a child is created or deleted.
     const parent = parentOf(path) || '/'
     const isOfChild = (name === 'created' || name === 'deleted') && path !== '/'
     if (!isOfChild || !this.server.has('recursive', parent)) return
@@ -191,9 +195,11 @@ export class Watches {
     const met: Watchers = new Map()
     for (const kind of ONCE) if (meets(kind, name)) this.#take(kind, path, met)
     if (!isRepeated) this.#see('persistent', path, met)
-    // A recursive watch gets the events of the children themselves.
+    // Recursive watches don't get `childrenChanged`, because they get `created` and `deleted` for
+    // the children.
     if (name !== 'childrenChanged') this.#seeAbove(path, met)
-    // Events that a new connection delivers late have no zxid.
+    // After a reconnect, the server sends events for the changes that the client has missed. These
+    // events have no zxid.
     const cause = zxid > 0n ? zxid : undefined
     this.#expected.get(path)?.early.push({ type: name, zxid: cause })
     for (const [watcher, chroot] of met) {
@@ -222,8 +228,8 @@ export class Watches {
   }
 
   /**
-   * Restores the watches on a new connection. The server reports changes after `relativeZxid` at
-   * once.
+   * Restores the watches on a new connection. The server at once sends the events for changes after
+   * `relativeZxid`.
    */
   sendAll(requests: RequestFrames, relativeZxid: bigint): void {
     this.#untidy.clear()
@@ -231,7 +237,8 @@ export class Watches {
     for (const kind of PERSISTENT_KINDS) this.server.restored(kind, this.#tables[kind].keys())
     for (const request of this.toRestore(relativeZxid)) {
       const { persistent, persistentRecursive } = request
-      // Servers before 3.6 know only the older request.
+      // Use setWatches if there are no persistent watches, because servers before 3.6 don't know
+      // setWatches2.
       const isOld = (persistent?.length ?? 0) + (persistentRecursive?.length ?? 0) === 0
       requests.ask(Xid.setWatches, isOld ? 'setWatches' : 'setWatches2', request)
     }

@@ -39,8 +39,8 @@ export class Watching {
       if (watches.remove(kind, full, notify)) await tidy(this.#driver, full)
     })
     const notify = given ?? watch.notify
-    // Added before the request, so that closing another watch of this path does not remove the
-    // watch from the server.
+    // Register the watcher before sending the request. Otherwise, closing another watch of this
+    // path in the meantime would remove the watch from the server.
     watches.add(kind, full, notify, this.#chroot)
     try {
       const added = this.#add(kind, path, signal)
@@ -74,9 +74,10 @@ export class Watching {
   }
 
   /**
-   * Adds a recursive watch again after a persistent one. Before 3.9, the persistent watch replaces
-   * the recursive one on the server. The client can infer both kinds of events from the recursive
-   * watch, so that one must stay, but the events between the two requests are lost.
+   * Sets the recursive watch of a path again after a persistent watch was added there. Before 3.9,
+   * the persistent watch replaces the recursive one on the server. The recursive watch must be the
+   * one that stays, because the client can infer the events of both kinds from it. Events that
+   * occur between the two requests are lost.
    */
   async #keepRecursive(path: string): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: WatcherType.persistentRecursive }
@@ -100,7 +101,8 @@ export class Watching {
     }
     const full = this.#chroot.full('removeWatches', path)
     const { session, watches } = this.#driver
-    // The server's watch may serve other watchers too.
+    // One watch on the server may serve several watchers. If others may still need it, remove the
+    // local watchers first, and leave the server's watch to `tidy`.
     const isShared = watch !== undefined || (type !== 'any' && watches.server.covers('data', full))
     if (!isShared) {
       const isLocal = local && session.state === 'connecting'
@@ -146,11 +148,12 @@ export class Watching {
 }
 
 /**
- * Removes the server's watches at a full path if no watcher needs them. Never rejects: without a
- * watcher, further events are dropped.
+ * Removes the server's watches at a full path if no watcher needs them. Never rejects: if the
+ * removal fails, the client simply drops further events, since they have no watcher.
  */
 export async function tidy(driver: Driver, path: string): Promise<void> {
-  // The next connection restores only what is needed.
+  // Without a connection there is nothing to remove, because the next connection restores only the
+  // watches that are still needed.
   if (driver.session.state === 'connecting' || driver.session.isOver) return
   const asked = { operation: 'removeWatches', path }
   const types = driver.watches.unneeded(path, () => void tidy(driver, path))

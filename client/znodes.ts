@@ -106,7 +106,7 @@ export function parsed(content: ZnodeData, asked: Asked): unknown {
 /** Encodes data for a request. Throws ZkError if it is neither text nor bytes. */
 export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
   if (typeof data === 'string') return plainUtf8Bytes(data)
-  // Not `instanceof`, because test runners have their own Uint8Array.
+  // `instanceof` would not work, because test runners have their own copy of Uint8Array.
   if (data === null || (ArrayBuffer.isView(data) && data.BYTES_PER_ELEMENT === 1)) return data
   throw new ZkError('badArguments', asked, {
     reason: 'data must be a string, a Uint8Array or null',

@@ -1,7 +1,7 @@
 /**
- * Moves clients back to their preferred server: when it has returned, when the ensemble has a new
- * member, or when the current server has lost its quorum. Without this, a restarted member would
- * have no clients until others fail.
+ * Moves a client to a better server. That happens when its preferred server is available again,
+ * when the ensemble has a new member, or when the current server has lost its quorum. Without these
+ * moves, a restarted member would get no clients until another member failed.
  */
 import { type HostPort, isAnyHost, parseMembership } from '../../lib/wire/config-string.ts'
 import type { ZkClient } from '../client.ts'
@@ -11,9 +11,12 @@ import type { ServerChoice } from './choice.ts'
 import { probe } from './sockets.ts'
 import type { SocketTransport } from './transport.ts'
 
-/** Interval of the search for a server with a quorum while the session is read-only. */
+/** How often a client in read-only mode looks for a server that has a quorum. */
 const READ_ONLY_MS = 1000
-/** The limit of the back-off for a server that reports that it serves, but refuses the client. */
+/**
+ * The largest factor by which the interval between checks grows. It grows while the preferred
+ * server reports that it is serving, but refuses the client.
+ */
 const BACK_OFF_MAX = 32
 
 export class Balance {
@@ -70,12 +73,12 @@ export class Balance {
       this.#transport.prefer(better)
       this.#driver.move()
     } catch {
-      // Without an address or a certificate, the current connection is the best available.
+      // No server address or no TLS certificate is available, so keep the current connection.
     }
   }
 
   /**
-   * The preferred server, if the client is connected to another one and the preferred one serves.
+   * Returns the preferred server if it is serving and the client is connected to a different one.
    */
   async #wanted(): Promise<Server | undefined> {
     if (this.#choice.strategy.isStaying === true) return undefined
@@ -114,8 +117,9 @@ export async function followConfig(
 }
 
 /**
- * Returns the client addresses of the members in a configuration. A configuration has no TLS ports,
- * so these are taken from the given server with the same host, or else from the first given server.
+ * Returns the client addresses of the members in a configuration. A configuration lists no TLS
+ * ports. With TLS, a member therefore gets the port of the server in `given` that has the same
+ * host, or else the port of the first server in `given`.
  */
 export function serversOf(
   config: string,

@@ -6,8 +6,8 @@ import { atMost } from './ports.ts'
 import { probe, type TlsOptions } from './sockets.ts'
 
 /**
- * After the first answer, the other servers have this long, or four times as long as the first one
- * took, whichever is longer.
+ * How long `ask` waits for the other servers after the first one has answered. If four times the
+ * first server's response time is longer, it waits that long instead.
  */
 const WAIT_MIN_MS = 250
 
@@ -41,7 +41,8 @@ export class ServerChoice {
 
   /**
    * Records that no server could be reached. The names in an ensemble's configuration may be valid
-   * only inside its network, so the client alternates between the given servers and the found ones.
+   * only inside its network, so the client alternates between the servers of its connect string and
+   * those of the configuration.
    */
   allFailed(): void {
     this.#isFound = !this.#isFound && this.#found.length > 0
@@ -62,7 +63,8 @@ export class ServerChoice {
     const tls = this.tls()
     const startedMs = performance.now()
     const answers = new Map<Server, Server>()
-    // The server that is asked first seems nearer, so each client has its own order.
+    // The server that is asked first appears to have a lower latency, so each client asks in its
+    // own random order.
     const asked = STRATEGIES.random.choose(servers, this.#chooser).map(async server => {
       const { isServing, mode } = await probe(server, tls)
       if (!isServing) throw new Error(`${server.name} does not serve`)

@@ -23,8 +23,8 @@ import { SocketTransport } from './transport.ts'
 export interface ConnectOptions {
   /**
    * The session timeout. A session expires when no server has heard from the client for this long.
-   * Every request is answered or fails within this time. Servers adjust the value to their own
-   * range, which is usually 4 to 40 seconds. Default: 20,000.
+   * Every request is answered or fails within this time. Servers raise or lower the value to fit
+   * their allowed range, which is usually 4 to 40 seconds. Default: 20,000.
    */
   readonly sessionTimeoutMs?: number | undefined
   /**
@@ -42,11 +42,14 @@ export interface ConnectOptions {
    */
   readonly rebalanceMs?: number | undefined
   /**
-   * Reads the list of servers from /zookeeper/config, and keeps it up to date when the ensemble
-   * changes.
+   * Reads the list of servers from /zookeeper/config, and updates the list when members join or
+   * leave the ensemble.
    */
   readonly followConfig?: boolean | undefined
-  /** Allows reads from a server without a quorum, if the server supports that. */
+  /**
+   * Allows the client to connect to a server that has lost its quorum, if that server supports
+   * read-only mode. The client can then read, but not write.
+   */
   readonly readOnly?: boolean | undefined
   /**
    * Opens a new session after the old one has expired. Ephemeral znodes are lost with the old
@@ -54,8 +57,8 @@ export interface ConnectOptions {
    */
   readonly renew?: boolean | undefined
   /**
-   * Takes over an existing session. Pass the `session` property of the other client, which then
-   * loses its connection. `connect` rejects with `sessionExpired` if the session has ended.
+   * Takes over the session of another client, which then loses its connection. Pass that client's
+   * `session` property. `connect` rejects with `sessionExpired` if the session has ended.
    */
   readonly session?: Credentials | undefined
   /**
@@ -64,7 +67,7 @@ export interface ConnectOptions {
   readonly auth?:
     | readonly { readonly scheme: string; readonly auth: string | Uint8Array }[]
     | undefined
-  /** A user for SASL with DIGEST-MD5. */
+  /** The user name and password for logging in with SASL DIGEST-MD5. */
   readonly sasl?: SaslUser | undefined
   /**
    * Logs in with Kerberos. `true` uses the user's ticket cache. This option needs the npm package
@@ -108,8 +111,8 @@ const REBALANCE_MS = 60_000
 const REQUEST_MAX_BYTES = 0xfffff
 
 /**
- * Counts the clients of this process, so that they choose servers in turn. Each process starts at a
- * random number.
+ * Counts the clients of this process, so that the round-robin strategy gives each of them the next
+ * server. Each process starts counting at a random number.
  */
 let turn: number = randomInt(2 ** 20)
 
@@ -186,8 +189,8 @@ async function firstAnswer(client: ZkClient, signal: Signal | undefined): Promis
     } catch (error) {
       // The client may be denied the root and still have access to the znodes that it needs.
       if (hasCode(error, 'noAuth')) return
-      // Finding a server may take longer than a request may wait. If the search fails, the client
-      // is closed.
+      // Finding a server may take longer than the timeout of one request, so try again. The loop
+      // ends when `connect` closes the client after `connectTimeoutMs`.
       if (!hasCode(error, 'requestTimeout', 'connectionLoss') || client.isOver) throw error
     }
   }
@@ -251,7 +254,7 @@ function tlsOf(tls: ConnectOptions['tls']): () => TlsOptions | undefined {
   return ask
 }
 
-/** Checks a numeric option. With NaN, a timeout would either never pass or pass at once. */
+/** Checks a numeric option. A timeout of NaN would either never expire or expire at once. */
 function numberOf(name: string, value: number, min: number): number {
   if (Number.isInteger(value) && value >= min && value <= INT_MAX) return value
   throw badOption(`${name} is ${value}; expected whole numbers from ${min} to ${INT_MAX}`)

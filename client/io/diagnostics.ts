@@ -6,7 +6,8 @@ const requests = tracingChannel<object, RequestMessage>('zkcluster:request')
 const states = channel('zkcluster:state')
 
 export const DIAGNOSTICS: Diagnostics = {
-  // `requests.hasSubscribers` needs Node.js 20.13.
+  // Check each channel separately, because `requests.hasSubscribers` exists only since Node.js
+  // 20.13.
   isTracing: () =>
     requests.start.hasSubscribers ||
     requests.end.hasSubscribers ||

@@ -14,14 +14,17 @@ export interface KerberosOptions {
    * keytab.
    */
   readonly principal?: string | undefined
-  /** The path of a keytab. The client gets and renews its tickets with it. */
+  /** The path of a keytab file, which the client uses to get and renew its tickets. */
   readonly keytab?: string | undefined
   /**
-   * The ticket cache that `kinit` has filled, which is used if there is no keytab. Default: the
-   * user's own cache.
+   * The ticket cache that `kinit` has filled. The client uses it if no keytab is given. Default:
+   * the current user's cache.
    */
   readonly ticketCache?: string | undefined
-  /** The servers' principal. `_HOST` stands for a server's host. Default: `zookeeper/_HOST`. */
+  /**
+   * The principal of the servers. `_HOST` is replaced by the host name of each server. Default:
+   * `zookeeper/_HOST`.
+   */
   readonly serverPrincipal?: string | undefined
   /**
    * Whether `_HOST` is replaced by the name from a reverse DNS lookup, as in Java clients. Default:
@@ -42,7 +45,7 @@ const RULES: Readonly<Record<keyof KerberosOptions, Rules[string]>> = {
 
 /**
  * Clients with the same keytab share their tickets. Tickets from a ticket cache aren't shared,
- * because the cache's user can change.
+ * because the cache may later hold the tickets of a different user.
  */
 const BY_KEYTAB = new Map<string, Tickets>()
 

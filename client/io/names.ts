@@ -5,7 +5,10 @@ import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { Server } from '../strategy.ts'
 import { atMost } from './ports.ts'
 
-/** How long a connection waits for DNS. Slower answers are used by the next connection. */
+/**
+ * How long a connection waits for DNS. An answer that arrives later is kept for the next
+ * connection.
+ */
 const LOOKUP_WAIT_MS = 1000
 
 export type LookUp = (host: string) => Promise<readonly { readonly address: string }[]>
@@ -59,8 +62,8 @@ export class Names {
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException
       this.#failures.set(host, message)
-      // The name no longer exists, so its address may belong to another machine by now. If only the
-      // resolver fails, the last known address is the best choice.
+      // If the name no longer exists, forget its address, which may belong to another machine by
+      // now. After any other DNS error, the last known address is still the best choice.
       if (code === 'ENOTFOUND') this.#known.delete(host)
     }
   }

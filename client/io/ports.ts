@@ -13,7 +13,7 @@ export const SYSTEM: Omit<ClientPorts, 'transport'> = {
     // Runs after the callbacks of all settled promises, and before the event loop continues.
     soon: callback => process.nextTick(callback),
   },
-  // Cryptographically secure, because nonces are made from it.
+  // The random numbers must be cryptographically secure, because SASL nonces are made from them.
   random: { int: below => randomInt(below) },
   hash: { digest: (algorithm, bytes) => createHash(algorithm).update(bytes).digest() },
   diagnostics: DIAGNOSTICS,

@@ -1,4 +1,4 @@
-/** A short session with exactly one member. */
+/** Opens a short session with one particular member of an ensemble. */
 
 import { withResolver } from '../../lib/base/node-20.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'

@@ -15,9 +15,9 @@ import type { Server, ServerMode } from '../strategy.ts'
  */
 export interface TlsOptions extends ConnectionOptions {
   /**
-   * Decides about a certificate that Node.js does not trust. Return a reason to refuse it. If the
-   * function returns undefined, the client accepts the certificate, provided that it is issued for
-   * the server's name.
+   * Called if Node.js does not trust the server's certificate. To refuse the certificate, return
+   * the reason as a string. To accept it, return undefined. The client still checks that the
+   * certificate was issued for the server's name.
    */
   readonly objectionTo?: ((socket: TLSSocket) => string | undefined) | undefined
 }
@@ -69,7 +69,8 @@ function openSecure(
   opened: () => void,
 ): Socket {
   const { objectionTo, ...options } = tls
-  // The certificate is issued for the name, not for its current address.
+  // Verify the certificate against the host name, because it isn't issued for the current IP
+  // address.
   const name = isIP(host) === 0 ? { servername: host } : {}
   const to = { ...name, ...options, host: address, port }
   if (objectionTo === undefined) return connectTls(to).once('secureConnect', opened)
@@ -82,8 +83,8 @@ function openSecure(
 }
 
 /**
- * Returns the reason to refuse a server's certificate, if any. Node.js checks the host name only in
- * certificates that it trusts.
+ * Returns the reason to refuse a server's certificate, if any. This function checks the host name
+ * itself, because Node.js does that only for certificates that it trusts.
  */
 function errorOf(
   socket: TLSSocket,
@@ -106,13 +107,14 @@ function reasonOf(error: Error & { readonly library?: string; readonly reason?: 
 
 const PROBE_MS = 2000
 /**
- * The longest answer to a four-letter word. It is enough for `mntr`, and for `cons` with thousands
- * of clients.
+ * The size limit for the answer to a four-letter word. It is enough for `mntr`, and for `cons` with
+ * thousands of clients.
  */
 const ANSWER_MAX_BYTES: number = 4 << 20
 
 /**
- * The state that a server reports. `isServing` is also true if the server does not allow the query.
+ * The state that a server reports. `isServing` is also true if the server does not allow the
+ * four-letter word `srvr`.
  */
 export interface Probe {
   readonly isServing: boolean
@@ -127,8 +129,8 @@ export async function probe(server: Place, tls: TlsOptions | undefined): Promise
 }
 
 /**
- * Returns a server's answer to a four-letter word. Returns '' if the server cannot be asked, with
- * the reason in `reason`.
+ * Returns a server's answer to a four-letter word. If the server can't be reached, `text` is empty
+ * and `reason` says why.
  */
 export async function askWord(
   server: Place,

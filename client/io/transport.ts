@@ -8,9 +8,15 @@ import { openSocket } from './sockets.ts'
 
 export class SocketTransport implements Transport {
   readonly #choice: ServerChoice
-  /** Servers not tried yet since the last connection, or since all were tried. */
+  /**
+   * The servers that are still to be tried. The list is filled again after a successful connection,
+   * and when all servers have been tried.
+   */
   #left: readonly Server[] = []
-  /** The server dialed last. After its loss, the others are tried first. */
+  /**
+   * The server that was dialed last. When its connection is lost, the other servers are tried
+   * first.
+   */
   #current: Server | undefined = undefined
   #wanted: Server | undefined = undefined
   /** True if no server has accepted the client since the names were last resolved. */
@@ -37,8 +43,8 @@ export class SocketTransport implements Transport {
   }
 
   /**
-   * Whether the client is at this server. Compares addresses, because a server may have several
-   * names.
+   * Whether the client is connected to this server. Compares addresses, because a server may have
+   * several names.
    */
   isAt({ address, port }: Server): boolean {
     return this.#current?.address === address && this.#current.port === port

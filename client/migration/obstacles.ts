@@ -22,7 +22,7 @@ export interface Obstacle {
   readonly remedy: string
 }
 
-/** Obstacles that only the user can judge, and may accept. */
+/** The obstacles that only the user can judge. The user may list them in `migrateFrom.accept`. */
 export const ACCEPTABLE = [
   'ClientSasl',
   'ClientTls',
@@ -64,7 +64,7 @@ export interface TargetCluster {
   readonly firstId: number
   /** Keys of zoo.cfg and system properties, as in `OldSettings`. */
   readonly keys: ReadonlyMap<string, string>
-  /** Ids of old members that need not serve. */
+  /** The ids of the old members that are gone, and so aren't expected to be serving. */
   readonly gone?: ReadonlySet<number>
   readonly hasMemberTls: boolean
   readonly hasMemberSasl: boolean
@@ -87,7 +87,7 @@ export function obstacle(
 
 /**
  * Returns the first id of a block of server ids that no old member uses. If all blocks are in use,
- * returns that of the first block.
+ * returns the first id of the first block.
  */
 export function freeFirstId(old: readonly Member[]): number {
   const free = MIGRATION_FIRST_IDS.find(first => !old.some(({ id }) => isInBlock(id, first)))
@@ -201,7 +201,8 @@ function idsOf(members: readonly Member[]): string {
 }
 
 function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found {
-  // With reconfig, the first leader gives the configuration a version.
+  // If reconfig is enabled, the first leader gives the configuration a version. So version 0 means
+  // that reconfig is disabled.
   const off = servers.filter(({ session }) => membershipIn(session?.config)?.version === 0n)
   const isOff = settings.hasAllKeys === true && settings.keys?.get('reconfigEnabled') !== 'true'
   if (off.length > 0 || isOff) {
@@ -310,7 +311,8 @@ function* ofSecurity(
         : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
-  // A JAAS file may be for clients, for members, or for both.
+  // A JAAS file may configure SASL for clients, between members, or both, so its presence alone
+  // proves nothing.
   const hasJaas = keys.has('java.security.auth.login.config')
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true

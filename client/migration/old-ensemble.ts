@@ -43,8 +43,8 @@ export interface QueryFailure {
 }
 
 /**
- * The queries to the old servers, all with the same credentials. They never change a znode, and
- * never reject.
+ * The queries to the old servers, all with the same credentials. The queries never change a znode,
+ * and their promises never reject.
  */
 export interface OldQuestions {
   state(place: HostPort): Promise<OldState | QueryFailure>
@@ -70,8 +70,8 @@ export interface OldEnsemble {
   readonly membership: Membership | undefined
   readonly servers: readonly OldServer[]
   /**
-   * Absent if the settings weren't read, because no old member leads or the votes have already
-   * moved.
+   * Absent if the settings weren't read, because no old member is the leader, or because the new
+   * members have already replaced the old ones as voters.
    */
   readonly settings?: OldSettings
   /** Set if the servers weren't asked because a Secret is unusable. It describes the problem. */

@@ -18,7 +18,8 @@ export interface OldEnsembleSurvey {
   /** The servers that the user has named. */
   readonly named: readonly HostPort[]
   /**
-   * With TLS, the port of the named servers is used, because server lines only have the plain port.
+   * Whether clients use TLS. If so, the port is taken from `named`, because the `server.N` lines of
+   * the configuration list only the plaintext port.
    */
   readonly hasTls: boolean
   /** The configuration, if it is already known. Otherwise it is read from the named servers. */
@@ -62,8 +63,8 @@ export async function surveyOld(
   )
   const leader = asked.find(({ state, session }) => state?.mode === 'leader' && session)
   if (leader === undefined) return { membership, servers: asked }
-  // Ask again after the leader has answered. By then, a member that was only a moment behind has
-  // caught up.
+  // Ask the other members for their zxids again, now that the leader has answered. A member that
+  // was only a moment behind the leader will have caught up.
   const servers = await Promise.all(
     asked.map(async server => {
       if (server === leader || server.session === undefined) return server

@@ -16,7 +16,8 @@ import {
 } from './steps.ts'
 
 /**
- * A barrier that makes clients wait until it is lifted. It is compatible with Curator's
+ * A barrier that clients wait at. After one client has called `set`, all clients that call `wait`
+ * are blocked until a client calls `lift`. The barrier is compatible with Curator's
  * DistributedBarrier.
  */
 export class Barrier {
@@ -55,8 +56,10 @@ export class Barrier {
 }
 
 /**
- * Lets a number of clients begin together and end together. It is compatible with Curator's
- * DistributedDoubleBarrier.
+ * Synchronizes the start and the end of a task that `count` clients work on. Each client calls
+ * `enter` before it starts, which waits until all clients have called `enter`. When it has
+ * finished, it calls `leave`, which waits until all clients have called `leave`. The barrier is
+ * compatible with Curator's DistributedDoubleBarrier.
  */
 export class DoubleBarrier {
   readonly #zk: ZkClient
@@ -80,7 +83,7 @@ export class DoubleBarrier {
     return childOf(this.#path, READY)
   }
 
-  /** Waits until all participants have entered. */
+  /** Waits until all `count` participants have called `enter`. */
   async enter(options: Waiting = {}): Promise<void> {
     const signal = signalOf(options, 'enter', this.#path)
     const zk = this.#zk
@@ -90,7 +93,8 @@ export class DoubleBarrier {
       const isComplete = children.filter(isParticipant).length >= this.#count
       if (isComplete)
         await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
-      // Other participants may already be leaving, and are then waiting for this one.
+      // Also continue if the `ready` znode exists. Other participants may already be leaving, so
+      // that the count is too low, and they are then waiting for this participant.
       const isReady = isComplete || children.includes(READY)
       // This participant's znode is missing if its session has expired, and is then created again.
       return isReady || !children.includes(this.#own)
@@ -108,7 +112,7 @@ export class DoubleBarrier {
     }
   }
 
-  /** Waits until all participants want to leave. */
+  /** Waits until all participants have called `leave`. */
   async leave(options: Waiting = {}): Promise<void> {
     const signal = signalOf(options, 'leave', this.#path)
     const own = childOf(this.#path, this.#own)
@@ -117,7 +121,8 @@ export class DoubleBarrier {
       for (let names = await present(); names.length > 0; names = await present()) {
         const [first = ''] = names
         const last = names.at(-1) ?? ''
-        // The first participant leaves last, and the others wait for its znode to disappear.
+        // The participant whose name sorts first leaves last, and the others wait for its znode to
+        // disappear.
         const isWaiting = first === this.#own && last !== first
         if (!isWaiting) await orAbort(removeOwn(this.#zk, own), signal)
         if (last === this.#own) continue

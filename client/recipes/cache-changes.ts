@@ -11,21 +11,25 @@ export type CacheChange =
     }
   | { readonly type: 'removed'; readonly path: string; readonly previous: ZnodeData }
 
-/** Whether the znode was neither written nor created again in between. */
+/**
+ * Whether both values show the same version of a znode, which was neither written nor created again
+ * between the two reads.
+ */
 export function isSameVersion(
   one: Pick<ZnodeData, 'stat'> | undefined,
   other: Pick<ZnodeData, 'stat'>,
 ): boolean {
   const { mzxid, czxid, mtime } = other.stat
-  // Servers that have lost their data use the same zxids again.
+  // Also compare the modification time, because servers that have lost their data use the same
+  // zxids again.
   return one?.stat.mzxid === mzxid && one.stat.czxid === czxid && one.stat.mtime === mtime
 }
 
 const DONE: IteratorReturnResult<undefined> = { done: true, value: undefined }
 
 /**
- * Compares the cache with what the loop has seen, so that a slow loop needs no queue of all
- * changes.
+ * Reports the changes of a cache to a `for await` loop. It compares the cache with what the loop
+ * has already seen, so that no queue of changes builds up if the loop is slow.
  */
 export class CacheChanges implements AsyncIterableIterator<CacheChange> {
   readonly #values: ReadonlyMap<string, ZnodeData>

@@ -20,8 +20,8 @@ import { AbortController, signalOf, type Waiting } from './steps.ts'
 const READS_MAX = 256
 
 /**
- * A caller that waits for certain znodes to be read. For each path, `open` has the lowest sequence
- * number of a read that counts.
+ * A caller that waits for certain znodes to be read. Reads are numbered. `open` maps each awaited
+ * path to the lowest read number that is recent enough.
  */
 interface Round {
   readonly open: Map<string, number>
@@ -98,8 +98,9 @@ export class Cache {
   }
 
   /**
-   * False while the client is disconnected, or is still reading changes that it has been notified
-   * of. The cache then shows an earlier state.
+   * Whether the cache is up to date. It is false while the client is disconnected, and while the
+   * cache is still reading znodes that are known to have changed. The cache then shows an earlier
+   * state.
    */
   get isCurrent(): boolean {
     const isIdle = this.#todo.size === 0 && this.#reading.size === 0
@@ -116,8 +117,9 @@ export class Cache {
   }
 
   /**
-   * Yields all znodes as `added`, then each change. A slow loop misses intermediate values, but
-   * never the latest.
+   * Yields an `added` change for each znode that is already in the cache, and then each further
+   * change. If your loop is slower than the changes, it skips intermediate values, but it always
+   * gets the latest one.
    */
   [Symbol.asyncIterator](): CacheChanges {
     const feed: CacheChanges = new CacheChanges(this.#values, () => this.#feeds.delete(feed))
@@ -126,7 +128,10 @@ export class Cache {
     return feed
   }
 
-  /** Ends the watch and all loops. The content stays as it is. */
+  /**
+   * Stops updating the cache, and ends all `for await` loops over it. You can still read the last
+   * content.
+   */
   close(): void {
     this.#end(undefined)
     void this.#watch?.close()
@@ -178,7 +183,8 @@ export class Cache {
   #readNext(): void {
     for (const [path, isDeep] of this.#todo) {
       if (this.#reading.size >= READS_MAX || this.#isOver) return
-      // The result of a read in flight may be older than the event.
+      // A read of this znode is in flight, and its result may be older than the event. Keep the
+      // path in `#todo`, so that it is read again afterwards.
       if (this.#reading.has(path)) continue
       this.#todo.delete(path)
       const read = ++this.#reads
@@ -224,8 +230,8 @@ export class Cache {
   }
 
   /**
-   * Reads all children, also those that are missing in `names`: a child may be newer than this list.
-   * Returns the paths that are read.
+   * Schedules a read of every child, and returns their paths. This includes cached children that
+   * are missing from `names`, because they may have been created after `names` was read.
    */
   #compare(path: string, names: readonly string[]): readonly string[] {
     const all = new Set([...names, ...(this.#names.get(path) ?? [])])
@@ -293,7 +299,8 @@ export class Cache {
     this.#off()
     for (const { reject } of this.#rounds) reject(this.#error)
     this.#rounds.clear()
-    // A read may fail before the client reports that it is closed. Loops end without an error then.
+    // When the client is being closed, a read may fail with `closing` before the state changes.
+    // That is a normal end, so the loops must not throw.
     const fault = hasCode(error, 'closing') ? undefined : error
     for (const feed of this.#feeds) feed.end(fault)
     this.#feeds.clear()

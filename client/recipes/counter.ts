@@ -20,7 +20,10 @@ const BYTES = 8
 interface State {
   readonly value: number
   readonly version: number
-  /** The session that read this state. In a later session, the servers may have lost their data. */
+  /**
+   * The session that read this state. A later session must not rely on the state, because the
+   * servers may have lost their data in between.
+   */
   readonly session: bigint | undefined
 }
 
@@ -33,7 +36,10 @@ export class Counter {
   readonly #path: string
   readonly #options: RecipeOptions
   readonly #witness: WriteWitness
-  /** The state after the last change by this client, if no other client was seen to change it. */
+  /**
+   * The state after this client's last change, which saves a read before the next change. It is
+   * cleared when a write shows that another client has changed the counter.
+   */
   #known: State | undefined = undefined
 
   constructor(zk: ZkClient, path: string, options: RecipeOptions = {}) {
@@ -97,8 +103,9 @@ export class Counter {
   }
 
   /**
-   * Adds a persistent child, so that servers never delete the counter. An empty znode may be a
-   * container that another recipe has created as a parent, which its stat doesn't reveal.
+   * Adds a persistent child to the counter's znode, so that servers never delete it. An empty znode
+   * may be a container that another recipe has created as a parent, and servers delete containers
+   * that have no children. The stat doesn't reveal whether a znode is a container.
    */
   async #keep(signal: Signal | undefined): Promise<void> {
     const path = childOf(this.#path, KEEP_NAME)

@@ -14,7 +14,10 @@ import {
   type Waiting,
 } from './steps.ts'
 
-/** `__lock__` is a rival because kazoo's Election uses the same znode names as its lock. */
+/**
+ * Candidates also wait for znodes named `__lock__`, because kazoo's Election uses the same znode
+ * names as its lock.
+ */
 const RULES: LineRules = { name: 'latch-', rivals: ['latch-', '__lock__'] }
 
 /** Elects one leader among several candidates. It is compatible with Curator's LeaderLatch. */
@@ -39,10 +42,11 @@ export class Election {
   }
 
   /**
-   * Yields a hold each time this candidate becomes the leader. If the hold is lost or released and
-   * the loop continues, the candidate joins the election again. Leaving the loop gives up the
-   * leadership. The loop ends when the client is closed, and throws if the session expires without
-   * `renew`.
+   * Takes part in the election for as long as your loop runs, and yields a `Hold` each time this
+   * candidate becomes the leader. If the leadership is lost or released and the loop continues, the
+   * candidate joins the election again. Leaving the loop gives up the leadership. The loop ends
+   * when the client is closed. It throws if the session expires and the client's option `renew` is
+   * off.
    */
   async *stand(id: string, options: Waiting = {}): AsyncGenerator<Hold, void, undefined> {
     const signal = signalOf(options, 'stand', this.#path)
@@ -78,8 +82,9 @@ export class Election {
   }
 
   /**
-   * Yields the leader's id now and after each change, until the client is closed. It doesn't create
-   * any znode.
+   * Yields the id of the current leader, and then the new id after each change, until the client is
+   * closed. Yields undefined while there is no leader. This method only observes the election, and
+   * creates no znode.
    */
   async *follow(options: Waiting = {}): AsyncGenerator<string | undefined, void, undefined> {
     const signal = signalOf(options, 'follow', this.#path)

@@ -17,14 +17,16 @@ import {
 
 /**
  * An ephemeral znode that is created again whenever it is deleted, like Curator's PersistentNode.
- * If the client has the option `renew`, the znode also returns after the session has expired.
+ * If the client has the option `renew`, the znode is also created again after the session has
+ * expired.
  */
 export class Ephemeral {
   readonly path: string
   /** Resolves when the znode exists for the first time. */
   readonly created: Promise<void>
   /**
-   * Resolves after `close`, or when the client ends. Rejects if the znode can't be created again.
+   * Resolves after `close`, or when the client is closed or its session has expired for good.
+   * Rejects if the znode can't be created again.
    */
   readonly ended: Promise<void>
   readonly #zk: ZkClient
@@ -60,7 +62,8 @@ export class Ephemeral {
       onCreated = resolve
     })
     this.ended = this.#stay(onCreated).catch((error: unknown) => {
-      // The znode is deleted before the client reports that it is closed.
+      // These errors are a normal end. When the client is closed, the znode is deleted before the
+      // client reports its new state, so a request may still be made and fail.
       if (!hasCode(error, 'closing', 'sessionExpired')) throw error
     })
     const never = this.ended.then(() => {
@@ -81,7 +84,7 @@ export class Ephemeral {
     await this.#untilClosed(persist(this.#zk, write, this.#closing.signal))
   }
 
-  /** Deletes the znode, and stops creating it again. */
+  /** Deletes the znode for good, so that it isn't created again. */
   async close(): Promise<void> {
     this.#closing.abort()
     await awaitRemoval(this.#zk, this.ended).catch((error: unknown) => {
@@ -131,12 +134,14 @@ export class Ephemeral {
     const create = (): ReturnType<ZkClient['create']> => zk.create(this.path, data, kind)
     const request = inContainer(zk, parentOf(this.path), this.#options, create).catch(
       (error: unknown) => {
-        // `close` may prevent the next attempt, and must still delete the znode.
+        // The create may have succeeded, so record the owner now. If `close` is called before the
+        // next attempt, it must still delete the znode.
         if (error instanceof ZkError && error.mayHaveHappened) this.#owner = zk.session?.id
         throw error
       },
     )
-    // An attempt whose answer was lost may have created it.
+    // If the znode exists, check its owner, because an earlier attempt whose answer was lost may
+    // have created it.
     const stat = (await unless('nodeExists', request))?.stat ?? (await zk.exists(this.path))
     if (stat === undefined || stat.ephemeralOwner !== zk.session?.id) return false
     this.#owner = stat.ephemeralOwner

@@ -30,9 +30,9 @@ export class Group {
   }
 
   /**
-   * Joins the group under this id. If an earlier session still holds the id, waits until that
-   * session has ended. If the client has the option `renew`, the member joins again after its
-   * session has expired.
+   * Joins the group under this id. If another session is still a member under the same id, waits
+   * until that session has ended. If the client has the option `renew`, the member joins again
+   * after its session has expired.
    */
   async join(id: string, data: Data = '', options: Waiting = {}): Promise<Membership> {
     if (typeof id !== 'string' || id === '' || id.includes('/')) {
@@ -56,7 +56,10 @@ export class Group {
     return new Map(found.flat())
   }
 
-  /** Yields the sorted ids now and after each change, until the client is closed. */
+  /**
+   * Yields the sorted ids of the current members, and then the new list after each change, until
+   * the client is closed.
+   */
   async *follow(options: Waiting = {}): AsyncGenerator<readonly string[], void, undefined> {
     const signal = signalOf(options, 'follow', this.#path)
     try {

@@ -18,7 +18,8 @@ declare global {
 }
 
 /**
- * The error for a lost hold. It is the abort reason of `Hold.signal`, and `run` rejects with it.
+ * The error that says that a client has lost a lock, a lease or the leadership, or may have lost
+ * it. It is the abort reason of `Hold.signal`, and the `run` method of a lock rejects with it.
  */
 export class LostHoldError extends Error {
   constructor(path: string, reason: string) {
@@ -34,16 +35,16 @@ export class Hold {
   /** The path of the znode that represents this hold. */
   readonly path: string
   /**
-   * A fencing token, which is larger than the tokens of all earlier owners. If your storage refuses
-   * tokens below the largest one that it has seen, a former owner that was paused can't write to
-   * it.
+   * A fencing token, which is larger than the tokens of all earlier owners. Send the token with
+   * each write to your storage, and make the storage refuse tokens below the largest one that it
+   * has seen. A former owner that was paused and resumes can then no longer write.
    */
   readonly token: bigint
   /** Resolves when the hold is lost or released. */
   readonly ended: Promise<void>
   readonly #zk: ZkClient
   readonly #aborter = new AbortController()
-  /** Unlike `signal`, this also aborts when the hold is released. */
+  /** Aborts when the hold is lost or released. The public `signal` aborts only when it is lost. */
   readonly #over = new AbortController()
   /** The callbacks to run when the hold ends. */
   readonly #endings: (() => void)[]
@@ -83,16 +84,17 @@ export class Hold {
   }
 
   /**
-   * Aborts as soon as another client may be the owner: the session may have expired, or the znode
-   * was deleted. The hold then removes its znode, so that it does not block the other clients.
+   * A signal that aborts as soon as another client may have become the owner, because the session
+   * may have expired or the znode was deleted. The hold then removes its znode, so that it does not
+   * block the other clients.
    */
   get signal(): AbortSignal {
     return this.#aborter.signal
   }
 
   /**
-   * Whether this client certainly still owns the hold. Unlike `signal`, it is correct immediately
-   * after the process was paused, before any timer has fired.
+   * Whether this client certainly still owns the hold. This is correct even right after the process
+   * was paused, whereas `signal` aborts only once a timer has fired.
    */
   get isCertain(): boolean {
     if (this.#zk.isInDoubt) this.#lose(IN_DOUBT)
@@ -100,9 +102,9 @@ export class Hold {
   }
 
   /**
-   * Releases the hold, and resolves when the next client can become the owner. During an outage
-   * that may end the session, it resolves early, and the znode is removed once a server is
-   * reachable again.
+   * Releases the hold, and resolves when the next client can become the owner. If the client is
+   * disconnected for so long that its session may have expired, the call resolves without waiting.
+   * The znode is then removed once a server is reachable again.
    */
   async release(): Promise<void> {
     await this.#end()
@@ -125,8 +127,9 @@ export class Hold {
   }
 
   /**
-   * Watches the znode, because an administrator may delete it. If the watch is refused, the hold
-   * polls instead, because waiting for a watch would block all other clients in the line.
+   * Watches the znode, because an administrator may delete it. If the server refuses the watch, the
+   * hold polls instead. Waiting until the server accepts a watch would block all clients that are
+   * waiting for the lock.
    */
   async #watch(refusals: number = 0): Promise<void> {
     const zk = this.#zk
@@ -154,7 +157,10 @@ export class Hold {
   }
 }
 
-/** Runs `work` and releases the hold. Rejects with LostHoldError if it was lost meanwhile. */
+/**
+ * Runs `work` and releases the hold. Rejects with LostHoldError if the hold was lost while `work`
+ * ran.
+ */
 export async function runWith<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
   try {
     const result = await work(hold)

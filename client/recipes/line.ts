@@ -23,7 +23,10 @@ export interface LineRules {
    * The prefixes of the znodes that this client must wait for, including those of other libraries.
    */
   readonly rivals: readonly string[]
-  /** This client has its turn when fewer than this number of rivals are ahead of it. Default: 1. */
+  /**
+   * How many clients can have their turn at the same time. This client has its turn when fewer
+   * rivals than this are ahead of it. Default: 1.
+   */
   readonly places?: number
 }
 
@@ -52,7 +55,7 @@ export class Line {
     return await this.#stand(data, false, signal)
   }
 
-  /** The rivals among these children, in their order. */
+  /** Returns the children that match a prefix in `rivals`, sorted by their sequence numbers. */
   inOrder(children: readonly string[]): readonly string[] {
     const isRival = (name: string): boolean => {
       const stem = name.replace(/\d{10}$/, '')
@@ -103,8 +106,8 @@ export class Line {
     }
     let refusals = 0
     /**
-     * Polls if the watch was refused. A client that missed its turn would block the clients behind
-     * it.
+     * Polls if the server has refused the watch. Otherwise this client could miss its turn, and
+     * would block the clients behind it.
      */
     const poll = async (error: unknown): Promise<boolean> => {
       if (!isWatchRefusal(error)) throw error
@@ -117,7 +120,8 @@ export class Line {
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
-        // With several places, any of the clients ahead may leave first.
+        // With several places, the turn can come when any of the clients ahead leaves, so watch the
+        // whole list of children.
         const isDue = async ({ watch }: Watched): Promise<boolean> => {
           const { children } = await zk.getChildren(this.path, { watch })
           return (rivalsBefore(children)?.length ?? 0) < places

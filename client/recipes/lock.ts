@@ -13,7 +13,10 @@ export const MUTEX: LineRules = { name: 'lock-', rivals: [...WRITERS, ...READERS
 const WRITE: LineRules = { name: '__WRIT__', rivals: [...WRITERS, ...READERS] }
 const READ: LineRules = { name: '__READ__', rivals: WRITERS }
 
-/** The methods that locks and semaphores have in common. None of them is reentrant. */
+/**
+ * The methods that locks and semaphores have in common. Locks and semaphores are not reentrant: a
+ * second `acquire` by the same client waits like any other.
+ */
 export class Acquirable {
   readonly #line: Pick<Line, 'path' | 'enter' | 'tryEnter'>
 
@@ -21,7 +24,10 @@ export class Acquirable {
     this.#line = line
   }
 
-  /** Waits until this client gets a hold. Clients are served in the order in which they asked. */
+  /**
+   * Waits until this client gets the lock, or a lease of the semaphore, and returns it as a `Hold`.
+   * Clients are served in the order in which they asked.
+   */
   async acquire(options: Waiting = {}): Promise<Hold> {
     return await this.#line.enter('', signalOf(options, 'acquire', this.#line.path))
   }
@@ -32,8 +38,8 @@ export class Acquirable {
   }
 
   /**
-   * Runs `work` with a hold, and releases it afterwards. Rejects with LostHoldError if the hold was
-   * lost before the work ended.
+   * Acquires the lock or lease, runs `work`, and releases it afterwards. Rejects with LostHoldError
+   * if the lock or lease was lost before `work` ended.
    */
   async run<T>(work: (hold: Hold) => Promise<T>, options: Waiting = {}): Promise<T> {
     checkArgument('work', work, FUNCTION, { operation: 'run', path: this.#line.path })

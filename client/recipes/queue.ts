@@ -29,12 +29,13 @@ export class Queue {
   readonly #options: RecipeOptions
   readonly #offers: WriteWitness
   /**
-   * Removals have their own witness, because an offer to a full tree waits until items are removed.
+   * Removals have their own witness, so that they don't queue behind offers. While the servers are
+   * full, an offer waits until items are removed.
    */
   readonly #removals: WriteWitness
   /**
-   * Items of the last listing that were not tried yet. Later items are always behind them, so the
-   * queue is not listed for each item.
+   * The items from the last getChildren that this client hasn't tried to take yet. Newer items
+   * always sort after these, so the queue needn't be listed again for each item.
    */
   #known: string[] = []
 
@@ -63,12 +64,12 @@ export class Queue {
     }, signal)
   }
 
-  /** Removes and returns the first item, or undefined if there is none. */
+  /** Removes and returns the first item. Returns undefined if the queue is empty. */
   async poll(options: Waiting = {}): Promise<ZnodeData | undefined> {
     return await this.#poll(signalOf(options, 'poll', this.#path))
   }
 
-  /** Removes and returns the first item, and waits for one if there is none. */
+  /** Removes and returns the first item. If the queue is empty, waits until an item is added. */
   async take(options: Waiting = {}): Promise<ZnodeData> {
     const signal = signalOf(options, 'take', this.#path)
     for (;;) {
@@ -95,9 +96,9 @@ export class Queue {
         if (item !== undefined) return item
         this.#known = []
       } catch (error) {
-        // Another client has taken it.
+        // Another client has taken the item.
         if (hasCode(error, 'noNode')) continue
-        // The item may still be the first one.
+        // The item may still be at the front of the queue, so list the queue again next time.
         this.#known = []
         throw error
       }
@@ -105,8 +106,9 @@ export class Queue {
   }
 
   /**
-   * Removes an item and returns it. Returns undefined if the listing is outdated, because the
-   * container may have been created again during an outage.
+   * Removes an item and returns it. Returns undefined if the item at this path is no longer the one
+   * that was read. That can happen if the queue's container znode was deleted and created again
+   * during an outage.
    */
   async #remove(path: string, signal: Signal | undefined): Promise<ZnodeData | undefined> {
     const read = async (): Promise<ZnodeData> => {

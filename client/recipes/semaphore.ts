@@ -6,8 +6,8 @@ import { Acquirable, MUTEX } from './lock.ts'
 import { checkRecipe, type RecipeOptions } from './steps.ts'
 
 /**
- * A semaphore that grants at most `leases` holds at a time. All clients must pass the same number.
- * It is compatible with Curator's InterProcessSemaphoreV2.
+ * A semaphore that grants at most `leases` leases at a time. All clients must pass the same value
+ * for `leases`. The semaphore is compatible with Curator's InterProcessSemaphoreV2.
  */
 export class Semaphore extends Acquirable {
   constructor(zk: ZkClient, path: string, leases: number, options: RecipeOptions = {}) {
@@ -15,8 +15,8 @@ export class Semaphore extends Acquirable {
     checkArgument('leases', leases, COUNT, { operation: 'Semaphore', path })
     const rules = { name: 'lease-', rivals: ['lease-'], places: leases }
     const holders = new Line(zk, childOf(path, 'leases'), rules, options)
-    // Curator counts every znode below `leases` as a lease, so only the owner of this lock may add
-    // one and wait there.
+    // Curator counts every znode below `leases` as a granted lease. So clients queue for this lock
+    // first, and only its owner may create a znode below `leases` and wait there.
     const waiters = new Line(zk, childOf(path, 'locks'), MUTEX, options)
     super({
       path,

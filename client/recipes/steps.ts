@@ -1,4 +1,7 @@
-/** The steps that recipes have in common. They survive lost connections and refusals. */
+/**
+ * The steps that recipes have in common. Each step is retried after a lost connection, and when a
+ * server refuses it temporarily.
+ */
 import { parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { ABORTABLE, checkOptions, LIST } from '../arguments.ts'
 import type { Signal } from '../ask.ts'
@@ -17,7 +20,10 @@ export interface RecipeOptions {
 }
 
 export interface Waiting {
-  /** Stops the waiting. For example, `AbortSignal.timeout(1000)` waits for at most a second. */
+  /**
+   * Cancels the call when the signal aborts. For example, with `AbortSignal.timeout(1000)` the call
+   * waits for at most a second.
+   */
   readonly signal?: Signal | undefined
 }
 
@@ -77,9 +83,10 @@ export async function untilClient(
 }
 
 /**
- * Sets a watch at `path` with `arm`, and waits until there is an event or the session has ended.
- * Returns at once if `arm` returns true. A missing znode counts as an event, because `arm` then sets
- * no watch. Callers must check again what they wait for. No watch stays behind.
+ * Calls `arm` to set a watch at `path`, and waits until the watch fires or the session ends.
+ * Returns at once if `arm` returns true, or if it fails with `noNode`, because it has then set no
+ * watch. Afterwards, callers must check their condition again. The watch is always removed at the
+ * end.
  */
 export async function untilEvent(
   zk: ZkClient,
@@ -127,7 +134,7 @@ export async function inContainer<T>(
   return await below(zk, parent, { mode: 'container', acl }, request)
 }
 
-/** Creates a znode and its missing parents. Undefined if the znode exists already. */
+/** Creates a znode and its missing parents. Returns undefined if the znode exists already. */
 export async function createIfMissing(
   zk: ZkClient,
   path: string,
@@ -141,7 +148,7 @@ export async function createIfMissing(
   return await unless('nodeExists', request)
 }
 
-/** The content of a znode; undefined if it does not exist. */
+/** Returns the content of a znode, or undefined if the znode does not exist. */
 export async function contentOf(
   zk: ZkClient,
   path: string,
@@ -151,7 +158,7 @@ export async function contentOf(
   return await unless('noNode', request)
 }
 
-/** The names of the children; none if the znode does not exist. */
+/** Returns the names of the children, or an empty list if the znode does not exist. */
 export async function childrenOf(
   zk: ZkClient,
   path: string,
@@ -161,7 +168,10 @@ export async function childrenOf(
   return participantsOf(zk, path, (await unless('noNode', request))?.children ?? [])
 }
 
-/** The sorted names of the children. Creates a missing znode, so that the watch can be set. */
+/**
+ * Returns the sorted names of the children. If the znode is missing, creates it as a container, so
+ * that the watch can be set.
+ */
 export async function sortedChildren(
   zk: ZkClient,
   path: string,
@@ -209,9 +219,9 @@ export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
 }
 
 /**
- * Waits for the removal of an ephemeral znode, but not through an outage that may end its session.
- * The removal then continues when a server is back, because servers keep sessions through a
- * restart.
+ * Waits for the removal of an ephemeral znode. Stops waiting if the client is disconnected for so
+ * long that its session may have expired. The removal is still needed then, because sessions
+ * survive a restart of the servers, so it continues in the background when a server is back.
  */
 export async function awaitRemoval(zk: ZkClient, removal: Promise<void>): Promise<void> {
   const over = new AbortController()
@@ -219,7 +229,8 @@ export async function awaitRemoval(zk: ZkClient, removal: Promise<void>): Promis
   try {
     await Promise.race([removal, untilClient(zk, isCutOff, over.signal)])
   } catch (error) {
-    // The znode ends with its session, which a client that is closing ends itself.
+    // If the client is closing or its session has ended, the error doesn't matter, because the
+    // ephemeral znode is deleted with the session.
     if (!hasCode(error, 'closing') && !zk.isOver) throw error
   } finally {
     over.abort()

@@ -21,8 +21,8 @@ import {
 import { contentOf, inContainer, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
 
 /**
- * The values of a witness. They have the same length, because a full tree would refuse a longer
- * value.
+ * The two values of a witness znode. They have the same length, because servers that are full would
+ * refuse a write that makes the value longer.
  */
 const DONE = 'done'
 const VOID = 'void'
@@ -35,9 +35,9 @@ interface Own {
 }
 
 /**
- * Executes the operation. Returns false if it wasn't applied and can be tried again. Rejects with
- * the error of the operation, and with `mayHaveHappened` only if the result cannot be known: the
- * session has ended, or a removal had no witness.
+ * Executes the operation. Returns false if it wasn't applied and can be tried again. If the
+ * operation fails, rejects with its error. The error has `mayHaveHappened` only if the outcome
+ * cannot be determined, because the session has ended or a delete was sent without a witness.
  */
 export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
 
@@ -55,8 +55,8 @@ export class WriteWitness {
   readonly #idle: Own[]
   readonly #isRemoving: boolean
   /**
-   * The name of the next witness. It is kept until a create succeeds, so that a lost answer leaves
-   * no extra znode.
+   * The name of the next witness. The name is reused until a create succeeds, so that a retry after
+   * a lost answer doesn't create a second znode.
    */
   #nextName: string | undefined = undefined
   #last: Promise<unknown> = Promise.resolve()
@@ -89,8 +89,8 @@ export class WriteWitness {
       try {
         own = this.#idle.pop() ?? (await this.#create())
       } catch (error) {
-        // Delete without a witness, because the delete frees the memory or quota that a witness
-        // would need.
+        // The servers have no memory or quota left for a witness. Delete without one, because
+        // deleting is what frees that space.
         if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
           return await this.#removeUnwitnessed(operation.path, retry)
         }
@@ -149,8 +149,9 @@ export class WriteWitness {
   }
 
   /**
-   * Returns whether the write has happened, and makes sure that it cannot happen later. It marks
-   * the witness with the version that the write expects, so only one of the two can succeed.
+   * Finds out whether a write whose answer was lost has been applied, and makes sure that it can't
+   * be applied later. To do so, it sets the witness to `VOID`, expecting the same version as the
+   * lost write does. Only one of the two writes can therefore succeed.
    */
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk
@@ -174,7 +175,7 @@ export class WriteWitness {
       const path = childOf(parent, (this.#nextName ??= `_c_${this.#zk.uuid()}`))
       const kind = { mode: 'ephemeral', acl: this.#options.acl } as const
       const create = (): Promise<unknown> => this.#zk.create(path, DONE, kind)
-      // If it exists, an earlier attempt has created it.
+      // If the znode already exists, an earlier attempt has created it.
       await unless('nodeExists', inContainer(this.#zk, parent, this.#options, create))
       this.#nextName = undefined
       return { path, session: this.#zk.session?.id, version: 0 }

@@ -23,7 +23,7 @@ export const DELETE_BATCH = 1000
 /** How often a delete is attempted, because other clients may change the subtree meanwhile. */
 const ATTEMPTS = 5
 const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
-/** ACLs that were tried are remembered up to this total length. */
+/** The limit for the total length of the ACLs that are remembered as already tested. */
 const TRIED_CHARACTERS = 200_000
 
 /** Counts the znodes of a subtree. Rejects if the user cannot delete all of them. */
@@ -70,8 +70,9 @@ async function readFamily(
 
 /**
  * Returns a function that says whether to test the delete permission under a parent with this ACL.
- * One child is tested for each ACL, because only the server knows super users, `skipACL` and the
- * rules of each scheme.
+ * For each distinct ACL, the delete of one child is tested on the server. The client can't evaluate
+ * the ACL itself, because only the server knows its super users, `skipACL` and the rules of each
+ * scheme.
  */
 function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
   const tried = new Set<string>()
@@ -120,7 +121,8 @@ export async function deleteSubtree(
         },
         progress: report,
       })
-      // The top is the last znode of the last batch.
+      // The root of the subtree is the last znode of the last batch, so `send` returns whether it
+      // is gone.
       if (await batch.send()) return batch.deleted
     }
     throw new SubtreeError(
@@ -161,7 +163,7 @@ class DeleteBatch {
     this.#bytes += requestBytes(this.#zk, path)
   }
 
-  /** Returns whether the last znode is gone. */
+  /** Deletes the znodes of the batch. Returns whether the last of them is gone. */
   async send(): Promise<boolean> {
     const paths = this.#paths.splice(0)
     this.#bytes = 0
@@ -197,8 +199,9 @@ function requestBytes({ chroot }: ZkClient, path: string): number {
 }
 
 /**
- * Deletes znodes that were read earlier. Their versions protect what other clients have written
- * since. After a failure, `outcome` says how far the command has come.
+ * Deletes znodes that were read earlier. Each delete expects the version that was read, so a znode
+ * that another client has changed since then isn't deleted. After a failure, `outcome` supplies the
+ * text that says how far the command got.
  */
 export async function deleteUnchanged(
   { zk, progress }: Walk,

@@ -11,7 +11,10 @@ export interface Znode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
   readonly path: string
   readonly data: Uint8Array | null
   readonly acl: readonly AclEntry[]
-  /** The number that its next sequential child gets. It is undefined if it is 0 or unknown. */
+  /**
+   * The number that the znode's next sequential child gets. The field is undefined if that number
+   * is 0 or unknown.
+   */
   readonly sequence?: number | undefined
   readonly quota?: QuotaLimits | undefined
 }
@@ -25,7 +28,7 @@ export function belowTop(path: string, top: string): string {
   return top === '/' ? path : path.slice(top.length) || '/'
 }
 
-/** The reverse of `belowTop`. */
+/** The reverse of `belowTop`: turns a path that is relative to `top` into a full path. */
 export function atTop(top: string, path: string): string {
   if (path === '/') return top
   return top === '/' ? path : top + path

@@ -18,7 +18,10 @@ export interface Job {
   readonly note: (line: string) => void
   /** Shows the command's progress on a terminal. */
   readonly progress: Progress
-  /** Warns that a znode is left out for lack of a permission. That changes the exit code. */
+  /**
+   * Warns that a znode is skipped because the user lacks a permission. A skipped znode changes the
+   * command's exit code.
+   */
   readonly skip: (path: string, reason?: string) => void
 }
 

@@ -17,7 +17,10 @@ interface Reading {
   readonly depth?: number | undefined
 }
 
-/** Reads `depth` levels below the top. Rejects with ZkError if the top does not exist. */
+/**
+ * Reads the paths of the subtree at `path`, down to `depth` levels. Rejects with ZkError if `path`
+ * does not exist.
+ */
 export async function readSubtree(
   walk: Walk,
   path: string,

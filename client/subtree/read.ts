@@ -25,9 +25,9 @@ export interface ReadZnode extends Znode {
 }
 
 /**
- * Yields a subtree, parents first, without /zookeeper unless that is the top. Skips the branches
- * whose data or whole ACL the user may not read. Servers do not tell clients which znodes are
- * containers or have a TTL.
+ * Yields the znodes of a subtree, parents first. /zookeeper is left out unless `top` lies in it.
+ * Skips the branches whose data or whole ACL the user may not read. Servers do not tell clients
+ * which znodes are containers or have a TTL.
  */
 export async function* readZnodes(
   job: Job,
@@ -101,7 +101,10 @@ async function readableQuotas(job: Job, top: string): Promise<ReadonlyMap<string
   }
 }
 
-/** /zookeeper is copied only if the top is part of it. */
+/**
+ * Whether a path belongs in a copy of `top`. Paths in /zookeeper do so only if `top` itself lies in
+ * /zookeeper.
+ */
 export function isCopied(path: string, top: string): boolean {
   return isWithin(top, SYSTEM_PATH) || !isWithin(path, SYSTEM_PATH)
 }
@@ -114,7 +117,7 @@ export function isHidden({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && id.endsWith(':x')
 }
 
-/** The quotas at and below a znode, by the paths that this client uses. */
+/** Returns the quotas at and below `top`. The keys are paths relative to the client's chroot. */
 export async function quotasWithin(
   zk: ZkClient,
   top: string,

@@ -43,8 +43,9 @@ export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined>
 }
 
 /**
- * Tests a write without applying it, and returns why the server would refuse it, if at all. The
- * transaction always fails, because it also deletes one znode twice.
+ * Tests a write without applying it. Returns the error code with which the server would refuse the
+ * write, or undefined if it would succeed. The write is sent in a multi that always fails, because
+ * that multi also deletes one znode twice.
  */
 export async function probeWrite(
   zk: ZkClient,

@@ -14,15 +14,19 @@ export function sequenceOf({ cversion, numChildren }: Stat): number {
 }
 
 /**
- * Returns the lowest counter that is consistent with a child's name, for exports without counters.
- * Very large numbers are ignored, because they are more likely timestamps or ids.
+ * Returns the lowest sequence counter that a parent must have, given the number at the end of this
+ * child's name. It is used for exports that contain no counters. Very large numbers are ignored,
+ * because they are more likely timestamps or ids.
  */
 export function sequenceAfter(path: string): number {
   const digits = /000\d{7}$/.exec(path.slice(-10))?.[0]
   return digits === undefined ? 0 : Number(digits) + 1
 }
 
-/** What one step of `raiseSequence` adds to the log: two records with the path of its child. */
+/**
+ * Returns how many bytes one step of `raiseSequence` adds to the transaction log: two records, each
+ * with the path of the temporary child.
+ */
 export function logBytesPerStep(path: string): number {
   return 60 + 2 * `${path}/zk-12345678`.length
 }
@@ -31,8 +35,9 @@ const STEPS_AT_ONCE = 1000
 const REQUEST_BYTES = 400_000
 
 /**
- * Raises the counter of a znode. No request can set it, so this function creates and deletes a
- * child repeatedly, always within one transaction. It is safe to repeat after a failure.
+ * Raises the sequence counter of a znode to `wanted`. No request can set that counter, so this
+ * function repeatedly creates and deletes a child. Each create is in the same transaction as its
+ * delete. It is safe to repeat after a failure.
  */
 export async function raiseSequence(
   zk: ZkClient,

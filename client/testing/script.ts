@@ -46,11 +46,11 @@ const NO_HASH: Hash = { digest: () => new Uint8Array(16) }
 export class Script implements SessionOutputs {
   readonly session: Session
   readonly watches: Watches = new Watches()
-  /** Effects in their order: dial, hangUp and states. */
+  /** The session's outputs in order: `dial`, `hangUp` and the state changes. */
   readonly told: string[] = []
   /** Called with each new state. */
   onChange: (state: string) => void = () => {}
-  /** How often the session has become certain. */
+  /** How often the session has reported that it certainly exists. */
   confirmations = 0
   nowMs = 1000
   isDialing = false
@@ -143,7 +143,7 @@ export class Script implements SessionOutputs {
 
   // --------------------------------------------------------------------------------- the client
 
-  /** Advances the time, and wakes the session whenever it asked for that. */
+  /** Advances the time, and calls `tick` at each time at which the session wants to be woken. */
   pass(ms: number): void {
     const endMs = this.nowMs + ms
     while (this.session.wakeAtMs <= endMs) {

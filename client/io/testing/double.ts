@@ -1,6 +1,6 @@
 import type { ZkClient } from '../index.ts'
 
-/** The client with other methods. */
+/** Returns a proxy of the client in which the given methods are replaced. */
 export function changed(zk: ZkClient, methods: Partial<ZkClient>): ZkClient {
   return new Proxy(zk, {
     get: (target, name) => {

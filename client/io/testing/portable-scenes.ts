@@ -1,4 +1,4 @@
-/** Uses of a client that also run with Apache's releases before 3.9. */
+/** Test scenarios for the client that also run against Apache ZooKeeper releases before 3.9. */
 import assert from 'node:assert/strict'
 import {
   Barrier,
@@ -22,9 +22,13 @@ async function namesOf(zk: ZkClient, path: string): Promise<readonly string[]> {
   return [...(await zk.getChildren(path)).children].sort()
 }
 
-/** The paths below `root` at which the server has a data watch, after the client's requests. */
+/**
+ * Waits for the client's pending requests, and returns the paths at or below `root` on which the
+ * server has a data watch.
+ */
 async function watched(zk: ZkClient, root: string): Promise<readonly string[]> {
-  // The first answer may cause more requests, which may leave just after the second sync.
+  // Sync three times, because the answer to the first sync may trigger more requests, which may be
+  // sent just after the second sync.
   for (let i = 0; i < 3; i++) await zk.sync()
   const [host = '', port] = (zk.server ?? '').split(':')
   const place = { host, address: host, port: Number(port), name: host }
@@ -46,7 +50,10 @@ async function createsInMulti({ zk, root }: Stage): Promise<void> {
   assert.equal(gone.path, `${root}/gone`)
 }
 
-/** Calls as other clients take them. None may be executed without its argument. */
+/**
+ * Passes arguments in the style of other ZooKeeper libraries. Each call must be rejected, instead
+ * of being executed with the argument ignored.
+ */
 async function foreignArguments({ zk, root }: Stage): Promise<void> {
   const path = `${root}/a`
   await zk.create(path, 'kept')
@@ -182,7 +189,8 @@ async function leftLoops({ zk, root }: Stage): Promise<void> {
   for (const path of paths) for await (const _ of zk.follow(path)) break
   const waiting = new AbortController()
   const { signal } = waiting
-  // One loop is between two values, one waits for a change, and one for its first answer.
+  // Set up three `follow` loops: one is paused between two values, one waits for a change, and one
+  // waits for its first answer.
   await zk.follow(paths[0]!, { signal }).next()
   const loop = zk.follow(paths[11]!, { signal })
   await loop.next()
@@ -225,7 +233,8 @@ async function sharedPath({ connect, zk, root }: Stage): Promise<void> {
   await isFollowed()
   for await (const _ of zk.follow(root)) break
   await isFollowed()
-  // The loop still gets its event, although its read has not asked for a watch.
+  // The `follow` loop must still get its event after the cache is closed, although its read has set
+  // no watch of its own on the server.
   cache.close()
   await zk.sync()
   for (const text of ['two', 'three']) {
@@ -236,7 +245,7 @@ async function sharedPath({ connect, zk, root }: Stage): Promise<void> {
   assert.deepEqual(await watched(zk, root), [])
 }
 
-/** These need Apache 3.5 or newer. */
+/** The scenarios that need Apache ZooKeeper 3.5 or newer. */
 export const SCENES_OF_3_5: Scenes = {
   'a multi with creates': createsInMulti,
   'arguments of other clients are refused, not ignored': foreignArguments,

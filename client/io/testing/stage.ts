@@ -1,4 +1,4 @@
-/** What the scenes of a client have in common. */
+/** The types and helpers that the client's test scenarios ("scenes") share. */
 import assert from 'node:assert/strict'
 import { type ConnectOptions, type ZkClient, ZkError, type ZkErrorCode } from '../index.ts'
 

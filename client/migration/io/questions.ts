@@ -19,11 +19,14 @@ import type { OldQuestions, OldSettings, OldState, QueryFailure } from '../old-e
  */
 const ANSWER_MS = 5000
 /**
- * A session timeout that is longer than servers grant, so that the answer reveals their
- * maxSessionTimeout.
+ * A longer session timeout than any server grants. The server lowers it to its maxSessionTimeout,
+ * which reveals that setting.
  */
 const LONG_SESSION_MS = 86_400_000
-/** A write with this version always fails, after the server has checked the ACL. */
+/**
+ * A version that no znode has. A write with it always fails, but only after the server has checked
+ * the ACL, so the error shows whether the write is permitted.
+ */
 const NO_VERSION = 0x7fff_fffe
 /** pravega's operator keeps the size of the ensemble below this znode. */
 const PRAVEGA_PATH = '/zookeeper-operator'
@@ -34,7 +37,7 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
     state: place => askState(place, tls).catch(failureOf),
     session: place =>
       atOldMember(place, options, ANSWER_MS, async (zk, signal) => {
-        // Before 3.5 the znode does not exist.
+        // Before ZooKeeper 3.5, /zookeeper/config does not exist.
         const hasConfig = (await zk.exists(CONFIG_PATH, { signal })) !== undefined
         const config = hasConfig ? (await zk.getConfig({ signal })).text : ''
         return { config, maxSessionTimeoutMs: zk.sessionTimeoutMs }
@@ -70,7 +73,7 @@ async function askState(
   tls: TlsOptions | undefined,
 ): Promise<OldState | QueryFailure> {
   const first = await word(place, 'srvr', tls)
-  // The first handshake of a JVM is slow.
+  // Try a second time with TLS, because a JVM's first TLS handshake is slow.
   const { text, reason } = first.text === '' && tls ? await word(place, 'srvr', tls) : first
   if (text === '') return { failure: reason.replace(`${printHostPort(place)}: `, '') }
   const mode = srvrMode(text)
