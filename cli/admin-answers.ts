@@ -1,7 +1,10 @@
 /** The state of a member, as its AdminServer reports it, in the terms of `srvr`. */
 import { type AdminAnswers, monitorMode, readZabState } from '../lib/wire/admin-answers.ts'
 
-/** Returns the member's role as `srvr` would name it. A member without a quorum has none. */
+/**
+ * Returns the member's role as `srvr` would name it. For a member without a quorum, returns
+ * `not serving`.
+ */
 export function reportedRole({ monitor }: AdminAnswers): string {
   return monitorMode(monitor) ?? 'not serving'
 }

@@ -6,7 +6,7 @@ import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { transactionsBehind } from './status.ts'
 import { tableOf } from './table.ts'
 
-/** The part of the object's status that is printed (docs/reference/custom-resources.md). */
+/** The part of a ZkCluster's status that is printed (docs/reference/custom-resources.md). */
 export interface ClusterReport {
   readonly summary?: string
   readonly conditions?: readonly ClusterCondition[]
@@ -103,7 +103,7 @@ export function clusterStatus(
   }
 }
 
-/** Conditions that are good when they are False. */
+/** The condition types for which the status False is the healthy one. */
 const BAD: ReadonlySet<string> = new Set([
   'UpgradeInProgress',
   'DataAtRisk',

@@ -19,28 +19,34 @@ export type FileText = () => AsyncIterable<string> | Iterable<string>
 export interface World extends Job {
   /** True if the program runs as zkCli.sh. */
   readonly isClassic: boolean
-  /** The znode that relative paths start from. If it is undefined, all paths must be absolute. */
+  /**
+   * The znode that relative paths start from, as set by `cd`. If it is undefined, all paths must be
+   * absolute.
+   */
   readonly here: string | undefined
   /** Asks a user on a terminal, and rejects unless the answer is yes. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
   /** Prints the events of a watch. */
   readonly watch: Watcher
-  /** Prints any other event, by its name in zkCli.sh. */
+  /**
+   * Prints an event that doesn't come from a watch. `type` is the name that zkCli.sh uses for it.
+   */
   readonly printEvent: (type: string, path: string) => void
   /** Formats a time like `java.util.Date`. */
   readonly dateText: (wallMs: number) => string
   /** Throws if the file does not exist. */
   readonly readFile: (path: string) => string
-  /** The content of a file as the value of a znode. */
+  /** Reads a file's bytes, to be used as the data of a znode. */
   readonly readBytes: (path: string) => Promise<Uint8Array>
-  /** Opens a file of any size. It is closed at the end. */
+  /** Opens a text file of any size. The file is closed when the command ends. */
   readonly openText: (path: string) => Promise<FileText>
   /**
    * Writes the text to a new file that only this user can read, or prints it if there is no path.
    */
   readonly write: (path: string | undefined, text: AsyncIterable<string>) => Promise<void>
   /**
-   * Connects to another ensemble with the same credentials. The connection is closed at the end.
+   * Connects to another ensemble with the same credentials. The connection is closed when the
+   * command ends.
    */
   readonly open: (addresses: string) => Promise<ZkClient>
 }
@@ -66,9 +72,9 @@ export interface Command {
   /** The description in `help`. */
   readonly does: string
   readonly options?: Options
-  /** Minimum and maximum number of words. */
+  /** The minimum and maximum number of positional arguments. */
   readonly words: readonly [number, number]
-  /** Index of the word that is a path, which may be relative. */
+  /** The index of the positional argument that is a znode path. That path may be relative. */
   readonly pathAt?: number
   /** If true, the path defaults to the znode that `cd` has chosen. */
   readonly isHereByDefault?: boolean

@@ -1,4 +1,7 @@
-/** The scripts of `zk completion`. They contain all names, so Tab starts no program. */
+/**
+ * The scripts that `zk completion` prints. They contain the names of all commands and options, so
+ * pressing Tab doesn't have to start `zk`.
+ */
 import { type Form, spelledOptions } from './help.ts'
 
 export const SHELLS = ['bash', 'zsh'] as const

@@ -15,7 +15,10 @@ import { writeZnodes } from './transfer.ts'
 import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
-/** The default limit for raising a sequence counter. This many steps take minutes. */
+/**
+ * The default for `--counters`: by how much a copy may raise a sequence counter. Each step creates
+ * and deletes a znode, so this many steps take minutes.
+ */
 export const STEPS_MAX = '10000000'
 
 async function write(job: Job, source: Source, { flags, values }: CommandArgs): Promise<Result> {
@@ -82,8 +85,9 @@ function checked(path: string): string {
 }
 
 /**
- * Refuses a copy that would spill its children into `/`. The second path of `cp` names the copy
- * itself, but users of the shell's `cp` expect it to be a folder.
+ * Refuses a copy that would put the source's children directly into `/`. The second path of `cp`
+ * names the copy itself, but users of the shell's `cp` expect that path to be the folder to copy
+ * into.
  */
 function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return
@@ -120,8 +124,8 @@ async function copy(given: CommandArgs, world: World): Promise<Result> {
 }
 
 /**
- * Moves a subtree within one ensemble. Moving to another address isn't allowed, because it could
- * lead to the same znodes, which would then be lost.
+ * Moves a subtree within one ensemble. Moving to another address isn't allowed, because that
+ * address could belong to the same ensemble. Deleting the source would then delete the only copy.
  */
 async function move(given: CommandArgs, world: World): Promise<Result> {
   const { zk } = world

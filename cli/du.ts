@@ -39,18 +39,22 @@ export interface SubtreeUsage extends Row {
 }
 
 /**
- * If one child has at least this share of a subtree, the child gets the row instead of the subtree.
+ * If one child accounts for at least this fraction of a subtree's size, the table lists that child
+ * instead of the subtree.
  */
 const MOSTLY = 0.9
 /** Longer paths are shortened in the middle. */
 const PATH_MAX_LENGTH = 300
 
-/** The row that stands for a subtree so far. An ancestor may still replace it. */
+/** The table row that represents a subtree so far. The row of an ancestor may still replace it. */
 interface Candidate {
   readonly row: Row
   /** The size of the whole subtree. */
   readonly size: number
-  /** The size is spread over a chain of levels, of which only the top gets a row. */
+  /**
+   * True if the size is spread over a long chain of nested znodes. Only the top of such a chain
+   * gets a row.
+   */
   readonly isChain: boolean
 }
 
@@ -111,8 +115,8 @@ export async function measure(
 }
 
 /**
- * Returns the candidate for a znode. If its largest child deserves a row of its own, that is added
- * to `subtrees`.
+ * Returns the candidate for a znode. If the znode's largest child deserves a row of its own, that
+ * row is added to `subtrees`.
  */
 function candidateFor(
   row: Row,

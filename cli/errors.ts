@@ -6,9 +6,9 @@ import { shownJson, shownName } from '../lib/base/shown.ts'
 export const EXIT_FAILED = 1
 /** The exit code after a walk has skipped znodes that the user may not read. */
 export const EXIT_SKIPPED = 3
-/** The exit code of shells after Ctrl-C. */
+/** The exit code that shells use for a command that was ended by Ctrl-C. */
 export const EXIT_STOPPED = 130
-/** The exit code of shells for an unknown command. */
+/** The exit code that shells use for an unknown command. */
 export const EXIT_NO_COMMAND = 127
 
 export class CommandError extends Error {
@@ -32,7 +32,10 @@ export function stopped(advice?: string): CommandError {
   return new CommandError('Stopped', advice, EXIT_STOPPED)
 }
 
-/** Adds what a command had done when it failed, and how to continue. */
+/**
+ * Extends an error with what the command had already done when it failed, and with advice on how to
+ * continue.
+ */
 export function withOutcome(error: unknown, outcome: string, next?: string): CommandError {
   const { message, advice, exitCode, request } = commandError(error)
   const both = [advice, next].filter(each => each !== undefined).join('; then ')
@@ -55,7 +58,7 @@ export function errorText(error: CommandError, style: 'json' | 'classic' | 'plai
 
 const NOT_READ_ONLY = 'Not a read-only call: '
 
-/** The messages of zkCli.sh. Scripts search for them. */
+/** The error messages of zkCli.sh. They must stay the same, because scripts search for them. */
 const SENTENCES: Readonly<Partial<Record<ZkErrorCode, string>>> = {
   noNode: 'Node does not exist: ',
   noChildrenForEphemerals: 'Ephemerals cannot have children: ',

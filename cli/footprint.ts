@@ -1,4 +1,7 @@
-/** The memory that a member needs for a znode. A test compares it with `node/tree`. */
+/**
+ * Estimates the memory that a member needs for a znode. A test compares the estimate with the real
+ * use of `node/tree`.
+ */
 import type { AclEntry } from '../client/znodes.ts'
 import { textHash } from '../lib/base/text-hash.ts'
 import { Perms } from '../lib/wire/opcodes.ts'
@@ -10,14 +13,14 @@ const ACL_CHARACTER_BYTES = 4
 
 export class Footprints {
   /**
-   * The hashes of the ACLs seen so far. They have 30 bits to save memory, so a rare collision
-   * leaves an ACL uncounted.
+   * The hashes of the ACLs seen so far. Only 30 bits of each hash are kept, to save memory. In the
+   * rare case of a collision, an ACL isn't counted.
    */
   readonly #acls = new Set<number>()
 
   /**
-   * Returns the memory of one znode. Members store each ACL once, so it counts only for the first
-   * znode that has it.
+   * Returns the memory of one znode. Members store each distinct ACL only once, so an ACL is
+   * counted only for the first znode that has it.
    */
   of(pathBytes: number, dataBytes: number, acl: readonly AclEntry[]): number {
     return ZNODE_BYTES + blockBytes(pathBytes) + blockBytes(dataBytes) + this.#aclBytes(acl)
@@ -34,7 +37,10 @@ export class Footprints {
   }
 }
 
-/** Above 1 KiB, blocks have eight sizes for each doubling. */
+/**
+ * Rounds a length up to the size of the memory block that holds it. Above 1 KiB, there are eight
+ * block sizes between one power of two and the next.
+ */
 function blockBytes(length: number): number {
   const step = length <= 1024 ? 4 : 1 << (28 - Math.clz32(length - 1))
   return Math.ceil(length / step) * step

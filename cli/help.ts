@@ -3,7 +3,10 @@ import type { Command } from './command.ts'
 import { JSON_OPTION, type Option, spelled } from './options.ts'
 import { tableOf } from './table.ts'
 
-/** One form of a command. `get` and `export` have a second one, which reads the past. */
+/**
+ * One way to call a command. `get` and `export` have a second form, which reads an earlier state
+ * from the backups.
+ */
 export interface Form extends Pick<Command, 'usage' | 'does' | 'options'> {
   readonly name: string
 }
@@ -15,7 +18,10 @@ export function listText(forms: readonly Form[]): string {
     .join('\n')
 }
 
-/** The options of all forms, by their names with dashes. */
+/**
+ * Returns the options of all forms. The keys are the option names as they are typed, with their
+ * dashes.
+ */
 export function spelledOptions(forms: readonly Form[]): ReadonlyMap<string, Option> {
   return new Map(
     [...forms, { usage: '', options: JSON_OPTION }].flatMap(({ usage, options = {} }) => {

@@ -7,7 +7,10 @@ import { parsePerms } from './acl-text.ts'
 import { dataOf } from './data-text.ts'
 import { CommandError } from './errors.ts'
 
-/** Checks an entry of "znodes", because users also edit files by hand. Throws CommandError. */
+/**
+ * Parses one entry of the list "znodes". Every field is checked, because users also edit export
+ * files by hand. Throws CommandError if the entry is invalid.
+ */
 export function parseZnode(entry: unknown): Znode {
   const given = (entry ?? {}) as Partial<ZnodeJson>
   const { path, data, base64, acl, mode, ttlMs, sequence, quota } = given

@@ -18,7 +18,10 @@ type Convert = (piece: Piece) => Znode | undefined
 
 const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothing was changed'
 
-/** Yields the znodes with the paths that they get if the user names `to`. Throws CommandError. */
+/**
+ * Yields the znodes of an export file. If the user has named a destination `to`, their paths are
+ * moved there. Throws CommandError if the file is invalid.
+ */
 export async function* readExport(
   text: FileText,
   to: string | undefined,
@@ -55,8 +58,8 @@ async function* piecesOf(text: FileText): AsyncGenerator<readonly Piece[]> {
 }
 
 /**
- * Whether the value at these keys is split further. In every format, a piece holds at most one
- * znode.
+ * Whether the JSON value at these keys is split into smaller pieces. In every format, the file is
+ * split until each piece holds at most one znode.
  */
 function isEntered(keys: Keys): boolean {
   if (typeof keys[0] === 'number') return keys.at(-1) !== 'h'
@@ -159,8 +162,8 @@ function fromZooNavigator(parent: string): Convert {
 }
 
 /**
- * Converts a znode from zk-shell or ZooNavigator. Both write Base64, and both also export
- * /zookeeper, and ACLs with hidden hashes.
+ * Converts a znode from zk-shell or ZooNavigator. Both write Base64, and their exports may contain
+ * /zookeeper, which is skipped, and ACLs with hidden hashes, which are refused.
  */
 function foreignZnode(path: unknown, data: unknown, acl: unknown, top: string): Znode | undefined {
   const znode = parseZnode({ path, acl, ...(data === null ? { data } : { base64: data }) })

@@ -1,4 +1,4 @@
-/** Cuts a JSON text of any length into values that are small enough for `JSON.parse`. */
+/** Splits a JSON text of any length into values that are small enough for `JSON.parse`. */
 
 /** The names and indexes that lead to a value. */
 export type Keys = readonly (string | number)[]
@@ -31,7 +31,10 @@ export class JsonPieces {
     this.#isEntered = isEntered
   }
 
-  /** Returns the values that are complete with this part of the text. Throws SyntaxError. */
+  /**
+   * Adds the next part of the text, and returns the values that it completes. Throws SyntaxError if
+   * the JSON is invalid.
+   */
   add(part: string): readonly Piece[] {
     const pieces: Piece[] = []
     const text = this.#text + part

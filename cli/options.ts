@@ -28,7 +28,10 @@ export function choice(choices: readonly string[], does: string): Option {
 /** Every command has this option. */
 export const JSON_OPTION: Options = { json: flag('prints results and errors as JSON') }
 
-/** Long options take one dash or two. This returns the form that the usage line has. */
+/**
+ * Returns an option's name with its dashes. Long options may have one dash or two, so this uses the
+ * same form as the usage line.
+ */
 export function spelled(name: string, usage: string): string {
   const hasOneDash = name.length === 1 || usage.split(/[\s[\]|]/).includes(`-${name}`)
   return `${hasOneDash ? '-' : '--'}${name}`

@@ -1,4 +1,4 @@
-/** Questions about quotas that need more than one request. */
+/** Checks on quotas that need more than one request. */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
 import { hasCode, unless } from '../client/persist.ts'
@@ -15,7 +15,7 @@ import { CommandError } from './errors.ts'
  * znode.
  */
 export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
-  // Also checks the parents above this client's root.
+  // Use a client without a chroot, so that the parents above the chroot are checked too.
   const root = zk.withChroot('')
   const path = atTop(zk.chroot || '/', below)
   const refuse = (relation: 'parent' | 'child', other: string): never => {

@@ -26,7 +26,7 @@ export interface RebalancePorts {
 const QUESTION =
   'Each client that moves is disconnected for a moment, and may give up a leadership. Continue?'
 
-/** Shows the plan, and unless `isDryRun` follows it to its end. */
+/** Shows the plan, and carries it out unless `isDryRun` is set. */
 export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promise<Result> {
   const before = await ports.count()
   const first = planRound(before)

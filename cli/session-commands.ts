@@ -14,7 +14,7 @@ import { versionOf } from './given.ts'
 import { choice, flag, valued } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 
-/** The options of `removewatches`. Only the first one given counts. */
+/** The options of `removewatches`. If several are given, the first one in this list counts. */
 const WATCH_TYPES: readonly (readonly [string, WatchType])[] = [
   ['c', 'children'],
   ['d', 'data'],
@@ -90,7 +90,8 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
           if (await unlessSkipped(world, each, request, 'you may not change its ACL')) changed++
         }
         const onDone = (done: number): void => world.progress('changing', done, paths.length)
-        // Bottom-up: if the user loses access to a parent, its children are already done.
+        // Change the children before their parents, because a parent's new ACL may lock the user
+        // out.
         await mapMany(paths.toReversed(), change, onDone).catch((error: unknown) => {
           throw withOutcome(error, `${changed} of ${paths.length} ACLs are changed`)
         })

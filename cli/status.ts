@@ -11,8 +11,8 @@ interface ReportSource {
   /** `host:port`. Members on one machine have different ports. */
   readonly admin: string
   /**
-   * The id that the AdminServer reports. With a wrong --admin-port, it may belong to another
-   * member.
+   * The member id that the AdminServer reports. With a wrong --admin-port, this may be the id of
+   * another member.
    */
   readonly id?: number | undefined
 }
@@ -27,18 +27,20 @@ export interface MemoryShortage extends ReportedProblem {
   readonly server?: string
 }
 
-/** What is unknown about one of our members, because its AdminServer has not answered in time. */
+/**
+ * What couldn't be checked on a zkcluster member, because its AdminServer has not answered in time.
+ */
 export interface Unchecked {
   readonly admin: string
   readonly what: string
 }
 
-/** What a member says about its disk, also while it serves. */
+/** What a member reports about its disk. It does so even while it is serving. */
 export interface DiskStatus extends ReportSource {
   /** Folders with data that was set aside. */
   readonly setAside: readonly string[]
   /**
-   * Why a full or hung disk hinders the member. The field keeps this name because `--json` prints
+   * How a full or hanging disk affects the member. Don't rename this field, because `--json` prints
    * it.
    */
   readonly trouble: string | undefined
@@ -71,8 +73,8 @@ export interface MemberStatus {
   readonly server: string
   readonly isVoter: boolean
   /**
-   * `leader`, `follower`, `observer`, `standalone` or `read-only`. Otherwise the reason why it does
-   * not serve.
+   * The member's mode: `leader`, `follower`, `observer`, `standalone` or `read-only`. If the member
+   * isn't serving, this is the reason instead.
    */
   readonly role: string
   readonly isServing: boolean
@@ -91,7 +93,7 @@ export interface MemberStatus {
   readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /**
-   * Set for an observer without a server line, whose `server` is only an IP address. `admin` is
+   * Set for an observer without a `server.N` line, whose `server` is only an IP address. `admin` is
    * null if its AdminServer hasn't answered, in which case we only know that it is connected.
    */
   readonly unlisted?: { readonly admin: string | null }
@@ -102,17 +104,20 @@ export interface EnsembleStatus {
   readonly voters: number
   readonly servingVoters: number
   readonly hasQuorum: boolean
-  /** How many more voters may fail. Undefined if unknown. */
+  /** How many more voters can fail without losing the quorum. Undefined if that is unknown. */
   readonly margin: number | undefined
   /** Why members may be missing from this list. */
   readonly gap: string | undefined
-  /** Sentences that say why these members are not one ensemble. */
+  /** Set if the members have split into two ensembles. The text describes the evidence. */
   readonly split?: string
   /** The members and links that are slow. Absent if there are none. */
   readonly slow?: readonly DelayFinding[]
 }
 
-/** The failure and the role of a member that could not be asked. It may serve or not. */
+/**
+ * The text that is shown as both the failure and the role of a member whose client port wasn't
+ * found. Such a member may or may not be serving.
+ */
 export const UNLOCATED = 'unknown: its client port was not found'
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
@@ -143,7 +148,7 @@ function versionOf(srvr: string): string | undefined {
 
 /**
  * Returns how many transactions a member is behind the leader. A member in an earlier epoch lacks
- * at least all those of the current epoch.
+ * at least all transactions of the current epoch.
  */
 export function transactionsBehind(
   own: bigint | undefined,
@@ -156,9 +161,12 @@ export function transactionsBehind(
   return own > leader ? 0 : Number(isSameEpoch ? leader - own : counter)
 }
 
-/** Facts that the answers do not contain. */
+/** Facts about the ensemble that the members' answers do not contain. */
 export interface StatusContext {
-  /** The voters as the leader states them. A file may be older than a reconfig or a recovery. */
+  /**
+   * The ids of the voters according to the leader. A zoo.cfg may be outdated after a reconfig or a
+   * recovery.
+   */
   readonly voterIds?: readonly number[] | undefined
   /** True if the ensemble has a hierarchical quorum, so that a simple majority doesn't apply. */
   readonly hasGroups?: boolean | undefined
@@ -168,8 +176,8 @@ export interface StatusContext {
    */
   readonly gap?: string | undefined
   /**
-   * True if the members accept no sessions. A member that has just lost its quorum may not have
-   * noticed yet.
+   * True if no session could be opened. The members' answers may then be outdated, because a member
+   * that has just lost its quorum may not have noticed yet.
    */
   readonly isRefusing?: boolean | undefined
 }
@@ -182,7 +190,7 @@ export function judge(
   const split = splitOf(answers)
   const isUnasked = answers.some(({ failure }) => failure === UNLOCATED)
   const gap = givenGap ?? (isUnasked ? UNLOCATED_GAP : undefined)
-  // The zxids of two histories cannot be compared.
+  // After a split, the members have different histories, whose zxids cannot be compared.
   const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
     const { disk, id, memory, server, isVoter, refusal, srvr, unchecked } = answer
@@ -192,7 +200,8 @@ export function judge(
     return {
       id,
       server,
-      // A voter that has promised a later epoch observes, and votes as soon as it is needed.
+      // Trust the leader's list of voters over the role. A voter that has promised a later epoch
+      // than the leader's runs as an observer, but votes as soon as it is needed.
       isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),
@@ -217,7 +226,8 @@ export function judge(
     members,
     voters: voters.length,
     servingVoters: serving,
-    // A member serves only with a quorum, so one serving member is enough.
+    // If the voters can't be counted, one serving member proves a quorum, because a member serves
+    // only while there is one.
     hasQuorum: isCounted
       ? serving >= majority
       : // A session also fails to open in time if the ensemble is only slow.
@@ -234,8 +244,8 @@ export function allVotersServe(status: EnsembleStatus): boolean {
 }
 
 /**
- * Describes a split between the members, if there is one. While the network is still cut, only
- * their roles reveal it.
+ * Describes a split between the members, if there is one. While the network is still partitioned,
+ * no member can report the split, and only their roles reveal it.
  */
 function splitOf(answers: readonly MemberReplies[]): string | undefined {
   const report = answers.find(({ split }) => split !== undefined)?.split
@@ -246,7 +256,8 @@ function splitOf(answers: readonly MemberReplies[]): string | undefined {
       ? other.id !== undefined && other.server !== alone?.server
       : WORKING.has(roleOf(other))
   if (alone !== undefined && answers.some(isBeside)) return standaloneText(alone.server)
-  // Two addresses without ids may be those of one member.
+  // Count only leaders with a known id, because two addresses without ids may belong to the same
+  // member.
   const leaders = answers.filter(answer => answer.id !== undefined && roleOf(answer) === 'leader')
   if (leaders.length < 2) return undefined
   return twoLeadersText(`Members ${leaders.map(({ id }) => id).join(' and ')}`)
@@ -301,7 +312,7 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   })
 }
 
-/** What is unknown about observers without a server line. */
+/** Describes what couldn't be checked about observers that have no `server.N` line. */
 export function observerGaps(members: readonly MemberStatus[]): readonly string[] {
   const isFound = members.some(({ unlisted }) => unlisted !== undefined)
   if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {

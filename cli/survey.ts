@@ -8,7 +8,10 @@ import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
 export interface SeenZnode {
   readonly path: string
   readonly stat: Stat
-  /** The length of a reply with its children and its stat, which `jute.maxbuffer` limits. */
+  /**
+   * The size of the getChildren reply for this znode, with its stat. `jute.maxbuffer` limits that
+   * size.
+   */
   readonly listBytes: number
 }
 

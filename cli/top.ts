@@ -19,7 +19,7 @@ export interface MemberLoad {
   /** Transactions that the leader has and the member lacks. */
   readonly behind: number | null
   readonly connections: number | null
-  /** Sessions of the whole ensemble, as known to this member. */
+  /** The number of sessions in the whole ensemble, as far as this member knows. */
   readonly sessions: number | null
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
@@ -28,7 +28,7 @@ export interface MemberLoad {
    * counted separately.
    */
   readonly messagesPerSecond: number | null
-  /** The average since the member's start. */
+  /** The average latency since the member started. */
   readonly latencyMs: number | null
   readonly latencyP99Ms: number | null
   readonly znodes: number | null
@@ -47,7 +47,7 @@ export interface MemberSample {
   readonly failure: string | undefined
   /** Answers of the AdminServer; undefined if it cannot be reached. */
   readonly words: AdminAnswers | undefined
-  /** True for an observer without a server line, which a voter reports as connected. */
+  /** True for an observer without a `server.N` line, which a voter reports as connected. */
   readonly isUnlisted?: boolean
 }
 
@@ -108,8 +108,8 @@ function loadOf(member: Member, role: string): MemberLoad {
 }
 
 /**
- * Computes one member's load. The figures of `srvr` are available even for members without a
- * quorum.
+ * Computes one member's load. It also uses the figures of `srvr`, which are available even for
+ * members without a quorum.
  */
 function loadOfSample(now: MemberSample, past: MemberSample | undefined): MemberLoad {
   const { id = 0, server, srvr, words, atMs } = now
@@ -170,7 +170,10 @@ interface Column {
   readonly cell: (load: MemberLoad) => number | string | null
 }
 
-/** The columns in order. A narrow terminal shows only those with the lowest rank. */
+/**
+ * The columns in the order in which they are shown. If the terminal is too narrow, those with the
+ * highest `rank` are left out.
+ */
 const COLUMNS: readonly Column[] = [
   { name: 'MEMBER', rank: 0, cell: ({ id }) => id },
   { name: 'SERVER', rank: 7, cell: ({ server }) => server },

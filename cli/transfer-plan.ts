@@ -21,8 +21,8 @@ export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Z
 
 /**
  * How a znode of the copy compares with the ensemble. `unfinished` means that an earlier run has
- * written it, but not yet its final ACL. `ephemeral` means that an ephemeral znode occupies its
- * path or that of a parent.
+ * written the znode, but has not yet set its final ACL. `ephemeral` means that an ephemeral znode
+ * occupies its path or that of a parent.
  */
 export type ZnodeCopyState =
   | 'missing'
@@ -46,13 +46,16 @@ export interface SequenceCounter {
 
 export interface TransferPlan {
   readonly states: ReadonlyMap<string, ZnodeCopyState>
-  /** Missing znodes above those of the copy, highest first. */
+  /** The missing ancestors of the copied znodes, from the top down. */
   readonly parents: readonly string[]
   /** The sequence counter of each znode that has or had children. */
   readonly counters: ReadonlyMap<string, SequenceCounter>
 }
 
-/** Marks a temporary ACL. It permits nothing, and no password has this hash. */
+/**
+ * An ACL entry that marks an ACL as temporary. The entry grants nothing, and no password has this
+ * hash.
+ */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
 /**
@@ -63,7 +66,7 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
   const states = new Map<string, ZnodeCopyState>()
   const parents = new Set<string>()
   const counters = new Map<string, SequenceCounter>()
-  /** The present counters of existing znodes, unless they are 0. */
+  /** The current sequence counters of the existing znodes, except those that are 0. */
   const present = new Map<string, number>()
   for await (const batch of source()) {
     progress('comparing', states.size, undefined)
@@ -150,7 +153,8 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   if (found === undefined) return MISSING
   const [{ data, stat }, { acl }] = found
   if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
-  // An earlier run may have written an ACL that does not let this user see the hashes.
+  // If the server hides the digest hashes from this user, compare without them. An earlier run may
+  // itself have written the ACL that hides them.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
   if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
@@ -162,7 +166,10 @@ function isUnfinished(acl: readonly AclEntry[]): boolean {
   return acl.some(({ id }) => id === UNFINISHED.id)
 }
 
-/** An entry as servers show it to clients that may not change the ACL. */
+/**
+ * Returns an ACL entry with its hash hidden, as servers show it to clients that may not change the
+ * ACL.
+ */
 function hidden(entry: AclEntry): AclEntry {
   return entry.scheme === 'digest' ? { ...entry, id: entry.id.replace(/:.*/s, ':x') } : entry
 }
@@ -198,8 +205,8 @@ export async function unfinishedParent(zk: ZkClient, top: string): Promise<strin
 }
 
 /**
- * Whether a znode exists. One that the user may not read counts too, because it can still allow new
- * children.
+ * Whether a znode exists. A znode that the user may not read counts as existing, because its ACL
+ * may still allow new children.
  */
 export async function isThere(zk: ZkClient, path: string): Promise<boolean> {
   try {

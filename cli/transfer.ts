@@ -32,8 +32,8 @@ export interface Written {
 
 export interface WriteOptions {
   /**
-   * Whether to change existing znodes with other data or another ACL. Otherwise nothing is written
-   * if there are any.
+   * Whether to overwrite existing znodes whose data or ACL differs. If this is false and there are
+   * such znodes, nothing is written at all.
    */
   readonly overwrites: boolean
   /** If true, nothing is written, and the result says what would be done. */
@@ -43,8 +43,8 @@ export interface WriteOptions {
 }
 
 /**
- * Writes the wanted znodes of a subtree and keeps all others. After an interruption, another call
- * continues the work.
+ * Writes the source's znodes, and leaves all other znodes of the subtree as they are. After an
+ * interruption, another call continues the work.
  */
 export async function writeZnodes(
   job: Job,
@@ -77,8 +77,8 @@ export async function writeZnodes(
 }
 
 /**
- * Carries out a plan while other clients are writing. Returns the missing znodes that they have
- * created meanwhile, which stay as they are.
+ * Carries out a plan while other clients are writing. If one of those clients creates a missing
+ * znode first, that znode is left as it is. Returns the paths of such znodes.
  */
 export async function writeBesideClients(
   job: Job,
@@ -182,7 +182,10 @@ class Transfer {
     this.#job.progress('writing', this.#done, this.#total)
   }
 
-  /** Returns the znode with a temporary ACL, if its final ACL could forbid the rest of the work. */
+  /**
+   * Returns the znode with a temporary ACL if its final ACL could forbid the remaining work, such
+   * as writing its data or creating its children.
+   */
   async #writable(znode: Znode, getsData: boolean): Promise<Znode> {
     const { path, acl } = znode
     const hasWork = getsData || this.#plan.counters.has(path)
@@ -213,14 +216,15 @@ class Transfer {
           op.create(path, data, { acl, mode, ttlMs }),
         ),
       )
-    // Raise the counters of queues first. Until then, a producer of sequential znodes could take
-    // the names that the copy needs.
+    // Raise the sequence counters of the parents first. Until a counter is raised, a client that
+    // creates sequential znodes could take the names that the copy needs.
     const queues = new Set(batch.flatMap(({ path }) => (isNumbered(path) ? [folderOf(path)] : [])))
     for (const path of taken === undefined ? [] : queues) {
       if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
     }
     await again(async isRepeated => {
-      // The user may lack the permission to read what was just created.
+      // On a retry, skip the znodes that already exist. `isThere` also works if the user may not
+      // read what was just created.
       const areThere = isRepeated ? await mapMany(batch, ({ path }) => isThere(zk, path)) : []
       const rest = batch.filter((_, i) => areThere[i] !== true)
       try {
@@ -286,8 +290,8 @@ class Transfer {
     const acls = [...this.#finalAcls].toReversed()
     const set = async ([path, acl]: (typeof acls)[number]): Promise<void> => {
       await again(async isRepeated => {
-        // Tolerate two failures: a container may be gone, and a first attempt that succeeded may
-        // forbid the second.
+        // Tolerate two errors. noNode: the servers may have deleted an empty container. noAuth on a
+        // retry: the first attempt may have succeeded, and set an ACL that forbids the second.
         const request = unlessGone(zk.setAcl(path, acl))
         await (isRepeated ? unless('noAuth', request) : request)
       })
@@ -302,11 +306,11 @@ function sizeOf({ path, data, acl }: Znode): number {
 }
 
 /**
- * Returns an ACL entry that grants all permissions to this client's users, or to its address if it
- * has none.
+ * Returns an ACL entry that grants all permissions to the users that this client is logged in as.
+ * If it isn't logged in, the entry grants them to its IP address.
  */
 async function ownEntryOf(zk: ZkClient): Promise<AclEntry> {
-  // Servers before 3.7 do not know the request.
+  // Servers before 3.7 do not support whoAmI.
   const identities = await zk.whoAmI().catch(() => [])
   const address = identities.find(({ user }) => /^[\d.]+$/.test(user))?.user
   if (identities.some(({ scheme }) => ['digest', 'sasl', 'x509'].includes(scheme))) {

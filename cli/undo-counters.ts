@@ -1,6 +1,7 @@
 /**
- * What an undo does to sequence counters. No request sets a counter, so raising one is expensive.
- * But if it stays low, the new entries of a queue sort before the restored ones.
+ * Plans how an undo raises sequence counters. No request can set a counter, so raising one takes
+ * many writes. But if a counter stays too low, the new entries of a queue sort before the restored
+ * ones.
  */
 import { unless } from '../client/persist.ts'
 import type { Job } from '../client/subtree/job.ts'
@@ -17,19 +18,23 @@ export interface CounterChange {
   readonly to: number
   /** An estimate of what raising the counter adds to the transaction log of each member. */
   readonly logBytes: number
-  /** False if that takes more steps than the user allows. */
+  /** False if raising the counter would take more steps than the user allows. */
   readonly isRaised: boolean
   /** The highest number among the earlier sequential children, or -1 if there were none. */
   readonly highest: number
 }
 
 /**
- * Counters that cost less log than this aren't listed. Nearly every parent has lost a few children,
- * and listing them all would hide the plan.
+ * If raising the counters adds fewer bytes than this to the transaction log, they aren't listed in
+ * the plan. Nearly every parent has lost a few children, so listing all counters would bury the
+ * rest of the plan.
  */
 const NOTABLE_BYTES = 100_000
 
-/** The counters that are lower than they were, the most expensive one first. */
+/**
+ * Returns the counters that are lower now than in the earlier state. Those that are most expensive
+ * to raise come first.
+ */
 export function counterChanges(
   plan: TransferPlan,
   chroot: string,
@@ -40,7 +45,8 @@ export function counterChanges(
     if (!isNumbered(path)) continue
     const parent = folderOf(path)
     const number = Number(path.slice(-10))
-    // A larger number didn't come from this counter. It may be a time or an id.
+    // A number at or above the parent's counter didn't come from that counter. It may be a
+    // timestamp or an id.
     if (number >= (plan.counters.get(parent)?.wanted ?? 0)) continue
     highest.set(parent, Math.max(number, highest.get(parent) ?? -1))
   }
@@ -96,8 +102,8 @@ export function counterLines(
 }
 
 /**
- * Refuses an undo that would break the order of a queue. Only an option can allow that, because
- * scripts are never asked.
+ * Refuses an undo that would break the order of a queue. The user must allow that with an option
+ * rather than by answering a question, because scripts are never asked.
  */
 export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
   const broken = changes.filter(breaksOrder)

@@ -29,7 +29,7 @@ import {
   verifyOrder,
 } from './undo-counters.ts'
 
-/** A subtree as it was. */
+/** A subtree in its earlier state. */
 export interface PastSubtree {
   readonly top: string
   /** Returns when a znode of `znodes` was created. */
@@ -48,9 +48,12 @@ export interface PastSubtree {
 }
 
 export interface UndoOptions {
-  /** If true, znodes whose data or ACL has changed since get their earlier ones back. */
+  /**
+   * If true, znodes whose data or ACL has changed since the earlier state get their earlier data
+   * and ACL back.
+   */
   readonly overwrites: boolean
-  /** If true, znodes that didn't exist at that time are deleted. */
+  /** If true, znodes that didn't exist in the earlier state are deleted. */
   readonly prunes: boolean
   readonly isDry: boolean
   readonly stepsMax: number
@@ -179,8 +182,8 @@ function planText({ top, moment, source }: PastSubtree, plan: Changes, max: numb
 }
 
 /**
- * Adds the parent's counter to the plan if the top is sequential. A parent that was created again
- * would otherwise give out the same number.
+ * If the top of the subtree is a sequential znode, adds its parent's sequence counter to the plan.
+ * Otherwise a parent that was created again would later give the same number to a new znode.
  */
 async function withParentCounter(
   { zk }: Job,
@@ -236,8 +239,8 @@ interface Newer {
 }
 
 /**
- * Finds the znodes that are newer than the past state, parents first. Ephemeral znodes belong to
- * live sessions, so they and their parents stay.
+ * Finds the znodes that are newer than the past state, parents first. Ephemeral znodes and their
+ * ancestors are left out, because ephemeral znodes belong to live sessions.
  */
 async function newerZnodes(
   job: Job,

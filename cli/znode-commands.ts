@@ -60,7 +60,7 @@ async function create(given: CommandArgs, { zk, note, readBytes }: World): Promi
   const options = createOptions(given, rest[file === undefined ? 1 : 0])
   const data = file === undefined ? (rest[0] ?? null) : await readBytes(file)
   const created = await zk.create(path, data, { ...options, parents: given.flags.has('p') })
-  // In 3.9 this message goes to standard error, and scripts expect it there.
+  // zkCli.sh 3.9 prints this message to standard error, and scripts expect it there.
   note(`Created ${shownName(created.path)}`)
   return { json: { path: created.path, stat: statJson(created.stat) } }
 }

@@ -32,7 +32,7 @@ function aclText({ perms, id }: Acl): string {
   return `${perms},s{${quoted(id.scheme)},${quoted(id.id)}}`
 }
 
-/** A Java list whose elements each end with a newline. */
+/** Formats an ACL as Java prints a list. Each entry ends with a newline. */
 function aclList(acl: readonly Acl[]): string {
   return `[${acl.map(each => `${aclText(each)}\n`).join(', ')}]`
 }
@@ -101,7 +101,7 @@ export function* apacheSnapshotLines(
 ): Generator<string> {
   const { tree, sessions } = database
   let last = named
-  // Apache counts the root twice.
+  // Add 1, because Apache counts the root twice.
   yield `ZNode Details (count=${tree.nodeCount + 1}):`
   for (const znode of znodesBelow(database, '/')) {
     const { mzxid, pzxid } = tree.stat(znode.id)
@@ -147,7 +147,7 @@ export function* apacheSnapshotJson(database: Database, nowMs: number): Generato
   const { tree } = database
   const about = { progname: 'SnapshotFormatter.java', progver: '0.01', timestamp: nowMs }
   yield `[1,0,${JSON.stringify(about)}`
-  /** The parents that are open. */
+  /** The stack of znodes whose JSON arrays have been opened but not yet closed. */
   const open: number[] = []
   let ino = 1000
   for (const { id, path } of znodesBelow(database, '/')) {

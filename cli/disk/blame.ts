@@ -1,4 +1,6 @@
-/** What the transactions of a history did to one subtree. */
+/**
+ * Finds the changes that the transactions of a history have made to one subtree, for `zk blame`.
+ */
 import { hex } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -30,8 +32,8 @@ export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn
 }
 
 /**
- * Extracts a session and its client from a line of an audit log or of `cons`. Transactions
- * themselves name only the session.
+ * Extracts a session and its client from a line of an audit log or of `cons`. This is needed
+ * because a transaction records only the session id, and not the client.
  */
 export function clientIn(line: string): readonly [session: string, client: string] | undefined {
   const [, address, id] = /^ \/(\S+):\d+\[\d+\]\(.*\bsid=(0x[0-9a-f]+)/.exec(line) ?? []
@@ -42,7 +44,7 @@ export function clientIn(line: string): readonly [session: string, client: strin
   const user = field('user')
   const ip = field('ip')
   if (session === undefined || ip === undefined || !/^0x[0-9a-f]+$/.test(session)) return undefined
-  // Every client also has its address as a user.
+  // The audit log also lists a client's IP address among its users, so leave that entry out.
   const users = user?.split(',').filter(name => name !== ip) ?? []
   return [hex(BigInt(session)), users.length === 0 ? ip : `${users.join(',')}@${ip}`]
 }

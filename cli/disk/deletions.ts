@@ -8,7 +8,10 @@ import { changesAt } from './blame.ts'
 /** A run of consecutive deletes by one session, such as `deleteall` makes. */
 export interface Deletion {
   readonly first: Zxid
-  /** The history in which the zxid was seen, because a zxid can occur in several (`Target`). */
+  /**
+   * The history in which `first` was seen. The same zxid can occur in several histories (see
+   * `Target`).
+   */
   readonly history: string | undefined
   readonly firstMs: number
   lastMs: number
@@ -25,15 +28,18 @@ export interface ConcurrentWrite {
 export interface Deletions {
   /** The last deletion that removed the top of the subtree. */
   readonly ofTop: Deletion | undefined
-  /** Deletions that led up to it, oldest first. */
+  /** The deletions that came shortly before `ofTop`, oldest first. */
   readonly before: readonly Deletion[]
-  /** The last series of deletions below the top since then. */
+  /** The last series of deletions inside the subtree after `ofTop`. */
   readonly since: readonly Deletion[]
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
-  /** What other sessions wrote into the subtree while `ofTop` ran. */
+  /** The writes that other sessions made in the subtree while the deletion `ofTop` was running. */
   readonly writes: readonly ConcurrentWrite[]
-  /** For each gap after `ofTop`, the last transaction before it. */
+  /**
+   * The gaps in the history after `ofTop`. Each is given as the zxid of the last transaction before
+   * the gap.
+   */
   readonly gaps: readonly Zxid[]
 }
 
@@ -43,11 +49,14 @@ export interface Deletions {
  */
 const PAUSE_MS = 10_000
 /**
- * A pause of this length ends a series. A person who deletes one branch after another doesn't pause
- * that long.
+ * A pause of this length ends a series of deletions. A person who deletes one branch after another
+ * doesn't pause that long.
  */
 export const SERIES_PAUSE_MS = 600_000
-/** The most deletions in a series, because the consumers of a queue never stop deleting. */
+/**
+ * The most deletions that are kept for one series. A limit is needed because the consumers of a
+ * queue never stop deleting.
+ */
 const SERIES_MAX = 10_000
 const HOUR_MS = 3_600_000
 
@@ -65,10 +74,11 @@ export async function findDeletions(
   // old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
-    // After a gap, read everything, because a clock that was behind could hide transactions from a
-    // search by time.
+    // If the history has a gap, read all of it. A server's clock may have been behind, and a search
+    // by time would then skip its transactions.
     if (found.gaps.length > 0) break
-    // A series near the beginning of what was read may have begun earlier.
+    // Accept the result only if its series can't have begun before the part of the history that was
+    // read.
     if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found
   }
   return await search(Number.NEGATIVE_INFINITY)

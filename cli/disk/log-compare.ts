@@ -1,4 +1,4 @@
-/** Compares the logs of two members, transaction by transaction. */
+/** Compares the transaction logs of two members, transaction by transaction. */
 
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
@@ -17,8 +17,8 @@ export interface LogComparison {
   /** The first pairs of transactions that have the same zxid but different bytes. */
   readonly different: readonly (readonly [LogEntry, LogEntry])[]
   /**
-   * Whether the logs agree, allowing for one to begin earlier and one to end later. Anything else
-   * means that the members have different histories, or that a file is missing.
+   * Whether the logs agree, allowing for one to begin earlier and one to end later. Any other
+   * difference means that the members have different histories, or that a file is missing.
    */
   readonly isConsistent: boolean
 }

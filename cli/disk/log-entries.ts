@@ -9,7 +9,7 @@ import { type FileEnd, FileScan, type RecordVisitor } from '../../node/storage/t
 
 export interface LogEntry {
   readonly zxid: Zxid
-  /** A copy of the entry, without checksum and length. */
+  /** A copy of the entry's bytes, without the checksum and length of its record. */
   readonly bytes: Uint8Array
   /** Offset of its record in the file. */
   readonly offset: number
@@ -27,15 +27,15 @@ export interface LogEnd {
    * - damaged: the rest can't be read.
    */
   readonly kind: Exclude<FileEnd, 'stopped'> | 'damaged'
-  /** The readable part ends here. */
+  /** The offset at which the readable part of the file ends. */
   readonly offset: number
-  /** What is damaged, with file and offset. */
+  /** A description of the damage, with the file name and the offset. */
   readonly problem: string | undefined
 }
 
 /** How many bytes of entries are held in memory at a time. */
 const BATCH_BYTES = 1 << 20
-/** The scan starts at the lowest possible zxid, because a damaged entry may have any. */
+/** The scan starts at the lowest possible zxid, because a damaged entry may have any zxid. */
 const LOWEST: Zxid = zxid(-(1n << 63n))
 
 /** Rejects with StorageError `io` if the file cannot be read. */
@@ -60,7 +60,8 @@ export async function* logEntries(disk: Disk, path: string): AsyncGenerator<LogE
       if (kind !== 'stopped') end = { kind, offset: scan.position, problem: undefined }
     } catch (error) {
       if (!(error instanceof StorageError) || error.kind !== 'corrupt') throw error
-      // A member may have written here while the file was read, so only the second read counts.
+      // Report damage only if a second read fails at the same position. A running member may have
+      // been writing there during the first read.
       if (damagedAt === scan.position) {
         end = { kind: 'damaged', offset: error.offset ?? 0, problem: error.message }
       }

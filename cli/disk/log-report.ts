@@ -17,7 +17,7 @@ export interface LogReport {
   readonly readableBytes: number
   readonly end: LogEnd['kind']
   readonly problems: readonly string[]
-  /** Transactions that the log lacks, but a snapshot contains. */
+  /** Notes about transactions that are missing from the log, but are contained in a snapshot. */
   readonly notes: readonly string[]
 }
 
@@ -32,8 +32,8 @@ export class LogCheck {
   #first: Zxid | undefined = undefined
   #last: Zxid | undefined
   /**
-   * True after a damaged entry. That may have been any transaction, so a jump in the next zxid
-   * proves nothing.
+   * True after a damaged entry. That entry may have had any zxid, so a jump to the next zxid
+   * doesn't prove that transactions are missing.
    */
   #isUnsure = false
 
@@ -60,7 +60,7 @@ export class LogCheck {
     }
     const last = this.#isUnsure ? undefined : this.#last
     this.#isUnsure = false
-    // A member may log a transaction twice. The first one counts.
+    // A member may write the same transaction to its log twice. Only the first occurrence counts.
     if (last !== undefined && zxid > last && !follows(last, zxid)) this.#jump(last, zxid, offset)
     this.#first ??= zxid
     if (this.#last === undefined || zxid > this.#last) this.#last = zxid

@@ -1,4 +1,7 @@
-/** What `zk recover` shows: the disks of the members, and what a decision for one of them costs. */
+/**
+ * The text of `zk recover`: what is on each member's disk, and what would be lost by keeping the
+ * data of one member.
+ */
 
 import { shownName } from '../../lib/base/shown.ts'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
@@ -24,9 +27,9 @@ export interface ReportedDisk {
     | 'no leader'
     | 'not reached'
   readonly report: DiskReport
-  /** What the member says about a second ensemble. */
+  /** The member's report that a second ensemble exists, if it has detected one. */
   readonly split?: string | undefined
-  /** Its folders with data that was set aside. */
+  /** The folders in which the member has set data aside, instead of deleting it. */
   readonly setAside?: readonly string[]
 }
 
@@ -59,8 +62,8 @@ export function awaitingQuorumText(member: PeerId): string {
 }
 
 /**
- * Explains why a recovery hasn't led to a quorum. If two recoveries have the same epoch, neither
- * replaces the other.
+ * Explains why a recovery hasn't led to a quorum. One possible cause is that two recoveries have
+ * the same epoch, in which case neither of them overrides the other.
  */
 export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): string {
   const own = disks.find(disk => disk.member === member)?.report
@@ -75,12 +78,15 @@ export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): st
   return `Another recovery chose member ${rival.member} at the same moment. The members wait until you run \`zk recover\` again.`
 }
 
-/** A key that changes when choosing `member` would have other consequences than those shown. */
+/**
+ * Returns a fingerprint of what choosing `member` would do. If it changes, the consequences that
+ * were shown to the user are outdated.
+ */
 export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
-    // Members that serve the same history take turns being ahead, so their zxids must not affect
-    // the key.
+    // Among members that serve the same history, which one is ahead changes from moment to moment.
+    // So that comparison must not affect the key.
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
@@ -140,8 +146,8 @@ export function disksText(disks: readonly ReportedDisk[]): readonly string[] {
 }
 
 /**
- * Describes what each other disk would lose, in one sentence per disk. `members` has the ids that a
- * configuration lists.
+ * Describes what each other disk would lose, in one sentence per disk. `members` holds the ids of
+ * all configured members, so that those without a known disk are mentioned too.
  */
 export function lossesOf(
   chosen: ReportedDisk,
@@ -169,7 +175,8 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
   const isContained = contains(chosen.report.terms, terms, lastWrite)
-  // The terms do not reach back to restored data. A later common transaction includes that data.
+  // A disk's `terms` don't cover data that was restored from a backup, so `contains` may not know.
+  // If both disks share a later transaction, `chosen` has that data too.
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 
@@ -227,7 +234,8 @@ export function votersText(
   if (dropped.length > 0) {
     lines.push(`These members will no longer vote: ${dropped.join(', ')}.`)
   }
-  // Only zkcluster's members report a disk.
+  // Only zkcluster members report their disks, so a dropped voter without a report may run Apache
+  // ZooKeeper.
   const unknown = dropped.filter(id => !disks.some(({ member }) => member === id))
   if (unknown.length > 0) {
     const all = [...voters, ...dropped].sort((a, b) => a - b).join(',')

@@ -1,6 +1,6 @@
 /**
- * Works out whether the members that `zk recover` reaches are one ensemble, before and after a
- * decision.
+ * Works out whether the members that `zk recover` can reach form one ensemble, before and after the
+ * recovery.
  */
 
 import { shownName } from '../../lib/base/shown.ts'
@@ -10,7 +10,7 @@ import { isForeign } from '../../node/zab/disks/ensemble-id.ts'
 import { standaloneText, twoLeadersText } from '../status.ts'
 import { isServing, type ReportedDisk } from './recovery-text.ts'
 
-/** A server that is running but reports no disk. */
+/** A server that is running, but doesn't report what is on its disk. */
 export interface ServerWithoutReport {
   /** Undefined if only its address is known. */
   readonly id: PeerId | undefined
@@ -50,7 +50,7 @@ function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
 /** The names of the servers that serve, but not in the same ensemble as `own`. */
 function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
   const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
-    // One of our leaders without an id may be `own` at another address.
+    // A zkcluster leader whose id is unknown may be `own` itself, reached at another address.
     const isOther = id !== undefined || isApache
     return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
   }
@@ -62,15 +62,15 @@ function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string
   ]
 }
 
-/** What is left to do after a decision. */
+/** What the user still has to do after a recovery. */
 export interface Remainder {
   readonly isSplit: boolean
   readonly text: string
 }
 
 /**
- * Returns what is left to do after a recovery, or undefined if `zk` sees nothing. `chosen` is the
- * chosen member's disk in `before`.
+ * Returns what the user still has to do after a recovery, or undefined if `zk` finds no remaining
+ * problem. `chosen` is the chosen member's disk in `before`.
  */
 export function remainderOf(
   chosen: ReportedDisk,
@@ -101,8 +101,8 @@ export function remainderOf(
 }
 
 /**
- * The voters to suggest if `chosen` has no vote. An earlier recovery may have taken the votes from
- * its whole side.
+ * Returns the voters to suggest if `chosen` isn't a voter. An earlier recovery may have turned all
+ * members on its side of a split into observers, and then all of them are suggested.
  */
 export function votersWith(
   chosen: ReportedDisk,
@@ -113,7 +113,8 @@ export function votersWith(
     .filter(({ state }) => state !== 'not reached')
     .filter(({ report }) => report.ensembleId === chosen.report.ensembleId)
     .map(({ member }) => member)
-  // If this side already has voters, its other members are ordinary observers and stay so.
+  // If this side of the split already has voters, its other members are ordinary observers and
+  // remain observers.
   const added = side.some(id => voters.includes(id)) ? [chosen.member] : side
   return [...voters, ...added].sort((a, b) => a - b)
 }

@@ -33,7 +33,7 @@ export interface SnapshotRead {
   readonly trailer: SnapshotTrailer | undefined
   /** The number of znodes that were read, not counting the built-in ones. */
   readonly znodes: number
-  /** Size of the readable part, unpacked. */
+  /** The uncompressed size of the readable part of the file. */
   readonly readableBytes: number
   readonly problem: string | undefined
 }
@@ -59,8 +59,8 @@ export async function readSnapshotFile(
     trailer = await parse(source, parser)
   } catch (error) {
     if (error instanceof ArchiveError) throw error
-    // Any error that doesn't come from the disk itself means damage, because the file can contain
-    // any bytes.
+    // Any error that isn't an I/O error means that the file is damaged, because a damaged file can
+    // make the parser fail in any way.
     if (error instanceof StorageError || isSystemError(error)) throw error
     problem = (error as Error).message
   }
@@ -155,7 +155,10 @@ function summaryText(report: SnapshotReport): string {
   return `${file}: DAMAGED (${problem}); readable to byte ${readableBytes}, unpacked: ${sum}`
 }
 
-/** Returns a warning if a restored tree has lost ACLs, which no log can repair any more. */
+/**
+ * Returns a warning if znodes of a restored tree have lost their ACLs. At this point, no
+ * transaction log can repair them any more.
+ */
 export function lostAclWarning({ tree }: Database): string | undefined {
   const lost = findLostAcls(tree)
   return lost.count === 0 ? undefined : `Warning: ${lostAclsText(lost)}\n  ${LOST_ACL_REMEDY}`

@@ -10,7 +10,7 @@ import type { Acl } from '../../lib/wire/records/data.ts'
 import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
 import { timeJson } from '../stat-text.ts'
 
-/** Where Apache spells the name of an operation differently. */
+/** The operations whose names Apache spells differently from `OpCode`. */
 const SPELLINGS: Readonly<Record<string, string>> = { createTtl: 'createTTL', setAcl: 'setACL' }
 
 const NAMES: ReadonlyMap<number, string> = new Map(
@@ -30,7 +30,7 @@ export interface ChangeJson extends DataJson {
   readonly ephemeral?: true
   readonly ttlMs?: number
   readonly timeoutMs?: number
-  /** The ephemeral znodes that end with a session. */
+  /** The ephemeral znodes that are deleted when a session closes. */
   readonly paths?: readonly string[]
   readonly error?: number
   readonly changes?: readonly ChangeJson[]
@@ -95,7 +95,9 @@ export function txnText({ zxid, time, session, ...change }: TxnJson): string {
 /** Longer values are truncated to this many characters. */
 const SHOWN_MAX = 60
 
-/** The beginning of a text, or the size of other data. '' if there is none. */
+/**
+ * Returns the beginning of text data, or the size of binary data. Returns '' if there is no data.
+ */
 export function dataPreview({ data, base64 }: DataJson): string {
   if (base64 !== undefined)
     return `(${Math.floor((base64.replace(/=+$/, '').length * 3) / 4)} bytes)`
@@ -121,7 +123,8 @@ function changeText({ type, path, data, base64, ...change }: ChangeJson): string
 }
 
 /**
- * The part of a transaction that touches the znode or one below it. Undefined if there is none.
+ * Returns the part of a transaction that affects `top` or a znode below it, or undefined if no part
+ * does.
  */
 export function partAt<T extends ChangeJson>(change: T, top: string): T | undefined {
   const below = top.endsWith('/') ? top : `${top}/`

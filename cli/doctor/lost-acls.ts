@@ -10,7 +10,10 @@ import {
 import type { SurveyedZnode } from '../survey.ts'
 import type { Finding } from './report.ts'
 
-/** Checks the field `lost_acls` of a member's outlook, which can be read without a login. */
+/**
+ * Checks the field `lost_acls` in a member's answer to the AdminServer command `outlook`, which
+ * needs no login.
+ */
 export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
   const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>
   if (count === 0 || !Array.isArray(paths)) return undefined
@@ -18,7 +21,10 @@ export function checkReportedAcls(reported: unknown, member: string): Finding | 
   return finding(`On ${member}, the ACL of ${znodes} is lost, so only the super user has access.`)
 }
 
-/** Finds lost ACLs while the tree is read, which also works with Apache and earlier releases. */
+/**
+ * Finds lost ACLs while the tree is read. This also works with Apache ZooKeeper and with earlier
+ * zkcluster releases.
+ */
 export class LostAclCheck {
   readonly #lost = { count: 0, paths: [] as string[] }
   #hasEmptyList = false

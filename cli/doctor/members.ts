@@ -31,7 +31,7 @@ export interface Examined {
   /** The answer to `outlook`, which only zkcluster's members support. */
   readonly outlook: Answer | undefined
   readonly isPurging: boolean | undefined
-  /** The certificate that it showed on its client port. */
+  /** The validity period of the certificate that the member presented on its client port. */
   readonly certificate: Validity | undefined
 }
 
@@ -48,8 +48,8 @@ const NEAR = 0.85
 const MANY = 100_000
 const CERTIFICATE_MS: number = 30 * DAY_MS
 /**
- * A short-lived certificate is reported only in this last share of its life, because it is normally
- * renewed when a third is left.
+ * A short-lived certificate is reported only when less than this fraction of its lifetime is left,
+ * because certificates are normally renewed when a third is left.
  */
 const CERTIFICATE_PART: number = 1 / 4
 
@@ -57,7 +57,10 @@ const TREE_REMEDY =
   'Give the members more memory, or delete znodes that you are sure their application no longer needs. `zk du` shows the largest subtrees, and `zk top` the clients that write.'
 const WATCHES_REMEDY =
   'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
-/** How a member reports these shortages. Its report names the cause, so it replaces our finding. */
+/**
+ * The phrases with which a member reports its memory shortages. The member's own report names the
+ * cause, so `zk doctor` shows it instead of its own finding.
+ */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
 const MANY_CLIENTS = 'have lowered the limit'
@@ -112,7 +115,8 @@ export function checkEnsemble({
       const isLast = isVoter && margin === 0
       const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
-        // A member that waits for a decision may hold writes that the others lack.
+        // A member that refuses to serve until an administrator runs a recovery may hold writes
+        // that the others lack, so that is a problem too.
         level: isLast || !hasQuorum || refusal !== undefined ? 'problem' : 'warning',
         check: 'quorum',
         text,
@@ -159,7 +163,8 @@ function diskFindings(status: MemberStatus): Finding[] {
 
 function shortageFindings(members: readonly MemberStatus[]): Finding[] {
   const findings: Finding[] = []
-  // Members on one machine may all have been asked at the same AdminServer.
+  // Remove duplicates, because for members on one machine, `zk` may have asked the same AdminServer
+  // several times.
   const shortages = members.flatMap(({ memory }) =>
     memory === undefined ? [] : [shortageText(memory)],
   )
@@ -181,7 +186,8 @@ function shortageFindings(members: readonly MemberStatus[]): Finding[] {
 export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Report {
   const text = imbalanceText(
     members.flatMap(({ id, connections, unlisted }) =>
-      // `srvr` counts the connection that asks. Unlisted observers are not asked that way.
+      // Subtract 1, because `srvr` counts our own connection. Unlisted observers aren't asked with
+      // `srvr`, so their count is already right.
       id === undefined || connections === undefined
         ? []
         : [{ id, connections: Math.max(0, connections - (unlisted ? 0 : 1)) }],
@@ -202,7 +208,8 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
       fromMs: Number(outlook['certificate_not_before']),
       untilMs: Number(outlook['certificate_not_after']),
     }
-    // The member knows all of its certificates, also those for other members.
+    // Prefer the member's own report, which covers all of its certificates, including those for
+    // connections to other members.
     const certificate = reported.untilMs > 0 ? reported : member.certificate
     return [
       checkMemory(member, name),

@@ -8,20 +8,22 @@ import type { Finding, Report } from './report.ts'
 type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
 
 /**
- * Applications that create their top znode at every start, and ignore only NodeExists. ZooKeeper
- * checks the parent's ACL first, so they need the right to create even though the znode exists.
+ * Applications that create their top znode at every start, and tolerate only the error NodeExists.
+ * ZooKeeper checks the parent's ACL first, so they need the right to create even though the znode
+ * exists.
  */
 const RECREATED = [
   { top: /^hbase(-secure|-unsecure)?$/, processes: "HBase's masters" },
   { top: /^yarn-leader-election$/, processes: "YARN's ResourceManagers" },
 ] as const
 
-/** The operator's id for every SASL user. */
+/** The ACL id with which the operator grants a permission to every SASL user. */
 const ANY_SASL_USER = 'authenticated'
 
 /**
- * The finding for an open root. Its remedy removes only the admin permission, because applications
- * without a chroot, such as Kafka, create and delete znodes directly below the root.
+ * The finding for an open root. Its remedy takes only the admin permission away from other clients,
+ * because applications without a chroot, such as Kafka, must still create and delete znodes
+ * directly below the root.
  */
 const OPEN_ROOT: Finding = {
   level: 'warning',
@@ -64,12 +66,13 @@ function allowsAnyone(acl: Acl, right: number): boolean {
 }
 
 /**
- * Whether the root's ACL lets the application create its top znode. Only that znode's ACL reveals
- * which user the application is.
+ * Whether the root's ACL lets the application create its top znode. The ACL of that top znode is
+ * the only clue to which user the application logs in as.
  */
 function mayRecreate(root: Acl, top: Acl): boolean {
   const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)
-  // An open znode doesn't name its user. A digest entry in the root is usually an administrator's.
+  // If the top znode is open to all, its ACL doesn't reveal the application's user. Then accept any
+  // entry in the root's ACL except a digest entry, which is usually an administrator's.
   if (allowsAnyone(top, Perms.create))
     return creators(root).some(({ scheme }) => scheme !== 'digest')
   return creators(top).some(user =>

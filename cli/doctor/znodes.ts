@@ -28,8 +28,8 @@ const COUNTER_MAX: number = 2 ** 31 - 1
 const NEAR = 0.75
 const QUOTA_NEAR = 0.9
 /**
- * A counter that will overflow within this time is reported earlier, unless it has only just
- * started.
+ * A counter that will overflow within this time is reported even before it reaches `NEAR`, unless
+ * it is still below the fraction `BEGUN` of its range.
  */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
@@ -46,7 +46,10 @@ export class ZnodeChecks {
   readonly #nowMs: number
   readonly #worst = new Map<Check, Largest<readonly [part: number, Finding]>>()
   readonly #counts = new Map<Check, number>()
-  /** The bytes that the paths of its ephemerals take in a transaction, by session. */
+  /**
+   * For each session, how many bytes the paths of its ephemeral znodes take up in the transaction
+   * that closes the session.
+   */
   readonly #ephemeralBytes = new Map<bigint, number>()
 
   constructor(servers: Servers, nowMs: number) {
@@ -118,7 +121,8 @@ export class ZnodeChecks {
     const leftMs = isPaced ? (ageMs * (COUNTER_MAX - count)) / count : Number.POSITIVE_INFINITY
     const isOver = count >= COUNTER_MAX
     if (part < NEAR && leftMs > SOON_MS) return
-    // The built-in configuration znode has the versions -1, which mean "none".
+    // The built-in znode /zookeeper/config has -1 as its versions, which means "none" and not an
+    // overflow.
     if (count === 2 ** 32 - 1 && !isPaced) return
     const pace = isPaced ? ` At its average pace it ends in ${shownTime(leftMs)}.` : ''
     const state = isOver
@@ -158,7 +162,7 @@ export class ZnodeChecks {
   #add(part: number, finding: Finding): void {
     const { check } = finding
     const worst = this.#worst.get(check) ?? new Largest(NAMED_MAX, ([each]) => each)
-    // A problem must not lose its place to a warning.
+    // Rank problems above warnings, so that a warning never pushes a problem off the list.
     worst.add([part + (finding.level === 'problem' ? 1 : 0), finding])
     this.#worst.set(check, worst)
     this.#counts.set(check, (this.#counts.get(check) ?? 0) + 1)
@@ -241,7 +245,8 @@ function subjectsOf(quotas: readonly (readonly [string, unknown])[]): string {
 }
 
 /**
- * Runs a check, and reports it as unchecked if it lacks a permission, so that the others still run.
+ * Waits for a check. If the check fails for lack of a permission, it is reported as unchecked, so
+ * that the other checks still run.
  */
 export async function unlessDenied(what: string, check: Promise<Report>): Promise<Report> {
   try {

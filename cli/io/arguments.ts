@@ -7,8 +7,8 @@ import { JSON_OPTION, type Options, spelled } from '../options.ts'
 import { resolvePath } from '../working-path.ts'
 
 /**
- * Rewrites what `parseArgs` does not support: long names after a single dash, and values that begin
- * with a dash.
+ * Rewrites the arguments into the GNU style that `parseArgs` understands. It supports neither long
+ * names after a single dash nor values that begin with a dash.
  */
 function asGnu(words: readonly string[], options: Options): readonly string[] {
   const result: string[] = []
@@ -35,7 +35,8 @@ export function parseWords(words: readonly string[], options: Options, usage: st
     return [name, name.length === 1 ? { type, short: name } : { type }] as const
   })
   const args = [...asGnu(words, options)]
-  // Not strict, because the messages of Node.js name neither the command nor its options.
+  // Don't use strict mode, because the error messages of Node.js name neither the command nor its
+  // options.
   const parsed = parseArgs({
     args,
     options: Object.fromEntries(known),
@@ -62,7 +63,8 @@ export function parseWords(words: readonly string[], options: Options, usage: st
 
 function unknownOption(option: string, word: string, usage: string): CommandError {
   const [command] = usage.replace(/^usage: /, '').split(' ')
-  // A word such as -rf is a group of letters. A longer one is more likely a misspelt name.
+  // A short word such as -rf is a group of one-letter options, so name the unknown letter. A longer
+  // word is more likely a misspelt option, so show all of it.
   const shown = /^-[a-z]{2,3}$/i.test(word) ? option : word.replace(/=.*/s, '')
   const hint = /^-[a-z-]/i.test(word)
     ? `\`${command} --help\` explains the options`
@@ -71,8 +73,8 @@ function unknownOption(option: string, word: string, usage: string): CommandErro
 }
 
 /**
- * Whether the user asks for help. `-h` counts only on its own, because next to other words it may
- * mean a host or data.
+ * Whether the user asks for help. `-h` counts only if it is the only argument. Next to other
+ * arguments, the user may have meant it as a host option or as data.
  */
 export function asksForHelp(words: readonly string[]): boolean {
   return hasOption(words, '--help') || (words.length === 1 && /^-(h|help)$/.test(words[0] ?? ''))

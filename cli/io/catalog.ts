@@ -26,7 +26,7 @@ export type LocalName =
   | 'printwatches'
   | 'version'
 
-/** Commands about the session itself. */
+/** The commands that the session handles itself, such as `cd` and `close`. */
 export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
   cd: {
     usage: '[path]',
@@ -56,7 +56,7 @@ export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
   version: { usage: '', does: 'prints the version', words: [0, 0] },
 }
 
-/** All commands. The shell runs the last three itself. */
+/** All commands. `history`, `redo` and `quit` are run by the shell itself. */
 const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
   ...COMMANDS,
   ...LOCAL,

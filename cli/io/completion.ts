@@ -33,7 +33,8 @@ export async function completions(
   const found = await session.zk?.getChildren(parent, { signal }).catch(() => undefined)
   const paths = (found?.children ?? [])
     .map(name => folder + name)
-    // Leaves out paths that cannot be typed as they are shown.
+    // Leave out paths with spaces or escaped characters, because typing them as shown wouldn't
+    // work.
     .filter(path => path.startsWith(word) && path === shownName(path) && !/\s/.test(path))
     .sort()
   if (paths.length <= SHOWN_MAX) return [paths, word]

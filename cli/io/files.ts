@@ -32,7 +32,10 @@ export async function readBytes(path: string, maxBytes: number): Promise<Uint8Ar
   return Buffer.concat(parts)
 }
 
-/** Creates a file that only this user can read. It is removed if the text ends in an error. */
+/**
+ * Creates a file that only this user can read. If producing or writing the text fails, the file is
+ * removed.
+ */
 export async function writeNew(path: string, text: AsyncIterable<string>): Promise<void> {
   const file = await open(path, 'wx', 0o600)
   try {
@@ -50,7 +53,10 @@ export interface OpenText {
   readonly close: () => Promise<void>
 }
 
-/** Opens a text that can be read several times: UTF-8 or UTF-16, also compressed with gzip. */
+/**
+ * Opens a text file so that it can be read several times. The file may be in UTF-8 or UTF-16, and
+ * may be compressed with gzip.
+ */
 export async function openText(path: string): Promise<OpenText> {
   const isFile = path !== '-' && (await stat(path)).isFile()
   const file = isFile ? await open(path) : await spooled(await streamOf(path))
@@ -80,7 +86,7 @@ async function* partsOf(file: FileHandle): AsyncGenerator<Buffer> {
 async function* unpacked(file: FileHandle): AsyncGenerator<Buffer> {
   const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0)
   const isGzip = buffer[0] === 0x1f && buffer[1] === 0x8b
-  // The pipeline's errors are thrown by the loop that reads the stream.
+  // The callback can ignore errors, because the loop that reads the stream throws them.
   yield* isGzip
     ? pipe(partsOf(file), createGunzip({ chunkSize: PART_BYTES }), () => {})
     : partsOf(file)

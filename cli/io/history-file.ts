@@ -1,4 +1,7 @@
-/** The history of commands from earlier shells. The shell still works if the file can't be used. */
+/**
+ * Stores the shell's command history between runs. The shell still works if the history file can't
+ * be used.
+ */
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
@@ -10,7 +13,7 @@ export function historyPath(env: NodeJS.ProcessEnv): string | undefined {
   try {
     return (env['ZK_HISTORY'] ?? join(homedir(), '.zk_history')) || undefined
   } catch {
-    // The user of a container may have no home.
+    // In a container, the user may have no home directory.
     return undefined
   }
 }
@@ -27,7 +30,10 @@ export function readHistory(path: string): string[] {
   }
 }
 
-/** Appends a line, so that several shells can share the file. Passwords are not saved. */
+/**
+ * Appends a line to the history file. Appending lets several shells share the file. Lines that may
+ * contain a password are not saved.
+ */
 export function saveLine(path: string, line: string): void {
   if (/^\s|addauth|digest[ :]/i.test(line)) return
   try {

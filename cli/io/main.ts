@@ -15,8 +15,8 @@ import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
 /**
- * The commands that walk a whole tree. People run them in the pod of a member that is short of
- * memory, and share its limit.
+ * The commands that walk a whole tree. People often run them in the pod of a member that is short
+ * of memory, where they share the member's memory limit.
  */
 const WALKS = [
   'du',
@@ -56,7 +56,8 @@ async function run(
   if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
   const settings: Settings = await settingsOf(given, process.env)
   const isJson = given.flags.has('json')
-  // A getter, because opening the standard input changes it for the other programs of a pipeline.
+  // Use a getter, so that the standard input is opened only when it is needed. Opening it affects
+  // the other programs of a pipeline.
   const streams = {
     get input() {
       return process.stdin
@@ -97,19 +98,21 @@ async function runCommand(
   const exitCode = await session.execute(command)
   process.off('SIGINT', stop)
   if (exitCode !== EXIT_STOPPED) return exitCode
-  // Die from the signal itself, because only that also ends a loop in the calling script.
+  // End the process with the signal itself. A calling shell script breaks out of a loop only if its
+  // child has died from SIGINT, and not after an exit code.
   process.kill(process.pid, 'SIGINT')
   return exitCode
 }
 
 function spareMember(): void {
-  // V8 sizes its heap for the whole container, and would keep several times the live data.
+  // Make the heap grow slowly. By default, V8 sizes it for the whole container, and lets it reach
+  // several times the size of the live data.
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString('--heap-growing-percent=30')
   try {
-    // Asks the kernel to kill zk instead of the largest process, which is the member
-    // (proc_pid_oom_score_adj(5)). This does not help on Kubernetes with cgroup v2, where all
-    // processes of the container are killed together by default.
+    // When memory runs out, make the kernel kill zk instead of the largest process, which is the
+    // member (proc_pid_oom_score_adj(5)). This does not help on Kubernetes with cgroup v2, where
+    // all processes of the container are killed together by default.
     writeFileSync('/proc/self/oom_score_adj', '1000')
   } catch {
     // Only Linux has the file, and some sandboxes forbid it.

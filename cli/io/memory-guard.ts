@@ -11,12 +11,16 @@ import { isWithin, QUOTA_PATH } from '../../lib/wire/paths.ts'
 const MIB: number = 1 << 20
 
 function machineLimit(): MemoryLimit {
-  // Systems other than Linux report their caches as used memory.
+  // Systems other than Linux count their caches as used memory, so `freemem` would be too low
+  // there.
   const unused = (): number => totalmem() - process.memoryUsage.rss()
   return { bytes: totalmem(), freeBytes: process.platform === 'linux' ? freemem : unused }
 }
 
-/** A scope that stops the reading when little memory is left. */
+/**
+ * Returns the scope for loading a subtree into memory. The scope aborts the loading when little
+ * memory is left.
+ */
 export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {
   const limits = [...new ControlGroup().limits(), machineLimit()]
   const check = (): void => {
@@ -28,7 +32,8 @@ export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {
       throw new ArchiveError('target', `the znodes do not fit into memory: ${left}; ${remedy}`)
     }
   }
-  // The usage of a quota is counted from the znodes that it limits.
+  // The usage of a quota is computed from the znodes that the quota applies to. So if quota znodes
+  // are shown, the whole tree must be loaded.
   const showsUsage = isWithin(top, QUOTA_PATH) || (depth === 'subtree' && isWithin(QUOTA_PATH, top))
   return showsUsage ? new Scope(['/'], 'subtree', check) : new Scope([top], depth, check)
 }

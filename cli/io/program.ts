@@ -1,4 +1,4 @@
-/** The code that `zk` shares with the small programs next to it. */
+/** The startup code that `zk` shares with the smaller programs, such as zkTxnLogToolkit.sh. */
 import { commandError, errorText } from '../errors.ts'
 import { Terminal } from './terminal.ts'
 

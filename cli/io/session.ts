@@ -1,4 +1,7 @@
-/** Executes commands one after the other. Commands may replace the session. */
+/**
+ * Executes commands one after the other. A command may replace the ZooKeeper session, as `connect`
+ * does.
+ */
 import { readFileSync } from 'node:fs'
 import { ZkError } from '../../client/errors.ts'
 import {
@@ -73,9 +76,11 @@ export class Session {
   #here: string | undefined
   #before = '/'
   #running: CommandRun | undefined
-  /** Set while a user types commands, one after the other. */
+  /** True while the commands come from the shell. */
   isShell = false
-  /** Called after a message was printed while the user types. */
+  /**
+   * Called after a message was printed while no command is running, when the user may be typing.
+   */
   onNote: () => void = () => {}
   /** Asks the user. Scripts are not asked. */
   confirm: (question: string, signal: AbortSignal) => Promise<boolean> = async () => true
@@ -128,7 +133,10 @@ export class Session {
     zk.on('state', state => this.#printEvent(`state:${STATES[state]} type:None path:null zxid: -1`))
   }
 
-  /** Ends the session silently, so that the last output of a script is its result. */
+  /**
+   * Ends the session without printing events, so that a script's output ends with the result of its
+   * last command.
+   */
   async end(): Promise<void> {
     this.#printsWatches = false
     await this.#zk?.close()
@@ -350,7 +358,10 @@ export class Session {
     return other
   }
 
-  /** One function for all watches, so that setting the same watch twice prints its event once. */
+  /**
+   * All watches share this one function, so that a watch that is set twice prints its event only
+   * once.
+   */
   readonly #watch = ({ type, path, zxid }: WatchEvent): void => {
     const event = `type:${EVENTS[type]} path:${shownName(path)} zxid: ${zxid ?? -1}`
     if (type !== 'reconnected') this.#printEvent(`state:SyncConnected ${event}`)

@@ -95,8 +95,8 @@ function authOf(text: string | undefined): NonNullable<ConnectOptions['auth']> {
 }
 
 /**
- * The properties of the `-client-configuration` file. Options with -D in the variables of zkCli.sh
- * override them.
+ * The properties of the `-client-configuration` file. -D options in CLIENT_JVMFLAGS and JVMFLAGS
+ * override them, as in zkCli.sh.
  */
 function propertiesOf(file: string | undefined, env: Environment): ReadonlyMap<string, string> {
   const properties = new Map<string, string>()
@@ -150,8 +150,8 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
 }
 
 /**
- * Trusts these CAs. Like members and zkCli.sh, it tries every CA with a matching name, whereas
- * OpenSSL tries only one.
+ * Returns TLS options that trust these CAs. Like the members and zkCli.sh, the check tries every CA
+ * with a matching name, whereas OpenSSL tries only one.
  */
 function trustIn(certificates: readonly string[]): TlsOptions {
   const authorities = certificates.map(pem => new X509Certificate(pem))

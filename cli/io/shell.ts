@@ -14,8 +14,9 @@ import type { Terminal } from './terminal.ts'
 const SHOWN = 10
 
 /**
- * Runs until the input ends or `quit`. Returns the exit code of the last command. For a script of
- * `zk`, it is that of the first command that failed.
+ * Runs the shell until the input ends or the user types `quit`. Returns the exit code of the last
+ * command. When `zk` (unlike zkCli.sh) reads a script, it returns the exit code of the first
+ * command that failed.
  */
 export async function runShell(
   session: Session,
@@ -48,7 +49,7 @@ export async function runShell(
   for (;;) {
     prompt()
     const line = await keyboard.next()
-    // Ctrl-D leaves the cursor after the prompt.
+    // Start a new line, because Ctrl-D leaves the cursor right after the prompt.
     if (line === undefined && isUser) terminal.print('')
     if (line === undefined) break
     const words = wordsOf(line)

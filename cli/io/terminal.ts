@@ -39,7 +39,7 @@ const SHORT = new Intl.DateTimeFormat('en-US', { dateStyle: 'short', timeStyle: 
 /** Java's `DateFormat.SHORT, DateFormat.LONG`: `11/22/26, 11:56:47 AM UTC`. */
 export function shortDateText(wallMs: number): string {
   const date = new Date(wallMs)
-  // Newer editions of the Unicode locales have a narrow space there.
+  // Newer Unicode locale data puts a narrow space before AM and PM.
   return `${SHORT.format(date).replace('\u202f', ' ')} ${zoneOf(date)}`
 }
 
@@ -96,9 +96,9 @@ export class Terminal {
   }
 
   /**
-   * Prints the value of a znode. A terminal gets `text`. A file that holds only this value gets the
-   * raw bytes, and so does any program if the bytes aren't text. All other output ends with a
-   * newline.
+   * Prints the data of a znode. A terminal gets `text`. The raw bytes are written, without a
+   * newline, if the user asked for exact output, or if the value is the only output and is either
+   * binary or goes to an empty file. All other output ends with a newline.
    */
   printValue(
     text: string,
@@ -140,7 +140,7 @@ function isEmptyFile({ fd }: OutputStream): boolean {
   return stat?.isFile() === true && stat.size === 0
 }
 
-/** If the output is not a terminal, programs get the text unchanged. */
+/** Escapes control characters on a terminal. Files and pipes get the text unchanged. */
 function write(to: OutputStream, text: string): void {
   to.write(to.isTTY === true ? shownText(text) : text)
 }

@@ -1,4 +1,4 @@
-/** The type of commands that need no session, or not always. */
+/** The types for commands that don't always need a session. */
 
 import type { Job } from '../../client/subtree/job.ts'
 import type { Command, CommandArgs, Result } from '../command.ts'

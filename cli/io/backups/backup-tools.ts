@@ -1,4 +1,7 @@
-/** The commands for backups and for the past. Each loads its code only when it runs. */
+/**
+ * The commands that make backups or read earlier states from them. Each loads its code only when it
+ * runs.
+ */
 
 import { flag, valued } from '../../options.ts'
 import type { Tool } from '../tool.ts'
@@ -135,8 +138,8 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
 }
 
 /**
- * The commands that read from backups. They replace the usual ones of the same names if a moment is
- * given, and need no session.
+ * The commands that read from backups. If the user names a point in time, they run instead of the
+ * ordinary commands of the same names. They need no session.
  */
 export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {

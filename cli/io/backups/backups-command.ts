@@ -1,4 +1,7 @@
-/** `zk backups` shows what an archive can restore, and fails if that is not its newest state. */
+/**
+ * `zk backups` shows which states an archive can restore, and fails if the archive's newest state
+ * can't be restored.
+ */
 import { type Catalog, CLOCK_SKEW_MS, type Timeline, windowText } from '../../../archive/catalog.ts'
 import {
   newestTimeline,
@@ -62,7 +65,8 @@ async function checkNewest(
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
     }
     const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
-    // A leader whose clock was ahead must not hide that the uploads have stopped.
+    // If the recorded time is well after the time of the upload, use the time of the upload.
+    // Otherwise a leader whose clock was ahead could hide that the uploads have stopped.
     const writtenMs = head.writtenMs || namedMs
     const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`

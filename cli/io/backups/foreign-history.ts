@@ -1,4 +1,7 @@
-/** Signs that a state of the past is not from the ensemble that a client is connected to. */
+/**
+ * Detects signs that a state from a backup belongs to a different ensemble than the one the client
+ * is connected to.
+ */
 import { CLOCK_SKEW_MS } from '../../../archive/catalog.ts'
 import type { PastState } from '../../../archive/history.ts'
 import type { ZkClient } from '../../../client/client.ts'
@@ -10,8 +13,9 @@ import { parentOf } from '../../../lib/wire/paths.ts'
 import type { Paths } from './past-state.ts'
 
 /**
- * Returns a warning if the state seems to come from another ensemble. It isn't an error, because
- * members can move, and a user may want that data.
+ * Returns a warning if the state seems to come from another ensemble. This isn't an error, because
+ * the members may simply have moved to other addresses, or the user may really want another
+ * ensemble's data.
  */
 export async function foreignWarning(
   zk: ZkClient,
@@ -23,8 +27,8 @@ export async function foreignWarning(
 }
 
 /**
- * Looks for a live znode that contradicts the state. Any znode that is older than the state must be
- * in it, with the same creation.
+ * Looks for a live znode that contradicts the earlier state. A live znode that was created before
+ * that state must also exist in it, with the same creation time.
  */
 async function otherCreation(
   zk: ZkClient,
@@ -44,7 +48,8 @@ async function otherCreation(
 
 async function otherMembers(zk: ZkClient, { origin }: PastState): Promise<string | undefined> {
   if (origin === undefined || origin.members.length === 0) return undefined
-  // A standalone server has no server lines, and an ACL may hide them.
+  // There may be no members to compare: a standalone server has no `server.N` lines, and an ACL may
+  // forbid reading them.
   const live = await quorumPorts(zk).catch(() => [])
   if (live.length === 0 || live.some(each => origin.members.includes(each))) return undefined
   return `it names none of the members ${live.join()}`

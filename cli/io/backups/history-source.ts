@@ -1,4 +1,7 @@
-/** The past that a command names: where it is kept, and which moment. */
+/**
+ * Reads from a command's options where the history is stored, and which point in time the user
+ * wants.
+ */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TimelineChoice } from '../../../archive/choice.ts'
@@ -28,7 +31,10 @@ export function sourceText(location: string, { origin }: PastState): string {
   return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
 }
 
-/** The owner name that this ensemble shares with its successors. The operator sets it. */
+/**
+ * The name that identifies the owner of an archive's timelines. An ensemble shares it with the
+ * ensembles that later replace it. The operator sets it.
+ */
 export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined
 }
@@ -87,7 +93,10 @@ function dataIn(folder: string): string | undefined {
   return hasFiles(folder) ? folder : undefined
 }
 
-/** The moment of `--at`, `--to` or `--before`. Undefined if there is none. */
+/**
+ * Returns the point in time that `--at`, `--to` or `--before` names, or undefined if none of them
+ * is given.
+ */
 export function targetOf({ values }: CommandArgs): Target | undefined {
   const [name, other] = ['at', 'to', 'before'].filter(each => values.has(each))
   if (name === undefined) return undefined

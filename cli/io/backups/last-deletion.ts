@@ -1,6 +1,6 @@
 /**
- * Finds the moment that `zk undo` returns to if the user names none. If that is ambiguous, the user
- * must choose.
+ * Finds the point in time that `zk undo` restores if the user names none. If several are plausible,
+ * the user must choose one.
  */
 import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
 import type { History, PastState } from '../../../archive/history.ts'
@@ -50,7 +50,7 @@ function writesText(writes: readonly ConcurrentWrite[], chroot: string): readonl
   return [[title, ...lastLines(lines)].join('\n')]
 }
 
-/** The moment before the last deletion of the subtree began. */
+/** Returns the moment just before the last deletion of the subtree began. */
 export async function lastDeletion(
   { zk, note }: Job,
   history: History,
@@ -121,8 +121,9 @@ export async function lastDeletion(
 }
 
 /**
- * Whether an undo would bring this znode back. Sequential znodes don't count, because one under a
- * new parent shares only its name with an earlier one.
+ * Whether an undo would bring this znode back. Sequential znodes don't count. Below a parent that
+ * was created again, the numbers restart, so such a znode has only its name in common with the
+ * earlier one.
  */
 function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
   const id = tree.find(path)
@@ -135,7 +136,8 @@ async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint>
   const [highest = path] = await missingParents(zk, path)
   const isGone = !(await isThere(zk, path))
   const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
-  // The zxid that starts an epoch belongs to no transaction, so no history contains it.
+  // The first zxid of an epoch (with counter 0) belongs to no transaction, so no history would ever
+  // contain it.
   if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
   const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
   return isKnown ? stat.pzxid : zk.lastZxid

@@ -1,4 +1,4 @@
-/** Commands that read the past of a subtree: `blame`, `get --at` and `export --at`. */
+/** Commands that read the history of a subtree: `blame`, `get --at` and `export --at`. */
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import type { PastState } from '../../../archive/history.ts'
@@ -31,7 +31,7 @@ async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Prom
 
 export async function getAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
   const { path, full } = pathsOf(given, world)
-  // Load the children too if the Stat is printed, because it counts them.
+  // Load the children too if the Stat is printed, because the Stat includes their number.
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
   const state = await stateOf(given, world, scopeOf(full, depth))
   const id = find(state, full)

@@ -1,4 +1,4 @@
-/** The state of a subtree at an earlier moment, for the commands that read the past. */
+/** Loads the state that a subtree had at an earlier time, for the commands that read backups. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { ArchiveError } from '../../../archive/errors.ts'
 import type { End, History, PastState } from '../../../archive/history.ts'
@@ -18,7 +18,7 @@ import { locationOf, openHistory } from './history-source.ts'
 export interface Paths {
   /** The path as the user gave it. */
   readonly path: string
-  /** The path as transactions have it, including the chroot of -server. */
+  /** The path as it appears in transactions, including the chroot of -server. */
   readonly full: string
   readonly chroot: string
 }
@@ -44,7 +44,10 @@ export function waitMsOf({ values }: CommandArgs): number {
 
 const POLL_MS = 500
 
-/** Waits until the history reaches far enough, but at most for `waitMs`, and returns its end. */
+/**
+ * Waits until `isEnough` accepts the end of the history, but at most for `waitMs`. Returns that
+ * end.
+ */
 export async function waitForEnd(
   history: History,
   isEnough: (end: End) => boolean,
@@ -80,7 +83,7 @@ export async function stateAt(
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
     if (end === undefined) throw error
-    // The upload may also have arrived since the first attempt.
+    // Try again even without waiting, because the upload may have arrived since the first attempt.
     if (!isEnough(end)) {
       if (end.untilMs < startMs - waitMs) throw error
       await waitForEnd(history, isEnough, waitMs, note)

@@ -49,7 +49,8 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
     const advice = 'only its own session can create it again; `get --at` shows its data'
     throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
   }
-  // The scope holds no other children of the parents.
+  // Missing parents are restored without their other children, because only the requested subtree
+  // was loaded.
   const [missing = path] = await missingParents(job.zk, path)
   const highest = (await unfinishedParent(job.zk, missing)) ?? missing
   const hints = [...choice.hints]

@@ -1,4 +1,7 @@
-/** `zkCleanup.sh`: deletes old snapshots and logs, for cron jobs that were written for Apache. */
+/**
+ * `zkCleanup.sh`: deletes old snapshots and transaction logs, for cron jobs that were written for
+ * Apache.
+ */
 import { existsSync } from 'node:fs'
 import { FileDisk } from '../../../node/io/disk/file-disk.ts'
 import { memberArguments } from '../../../node/io/process/health-check.ts'
@@ -35,8 +38,8 @@ export async function runCleanup(
 }
 
 /**
- * Finds the data directories. The tarball's script passes its configuration in ZK_CLEANUP_CONFIG,
- * and in a container the member's arguments are used.
+ * Finds the data directories. The tarball's script passes the path of its zoo.cfg in
+ * ZK_CLEANUP_CONFIG. In a container, the configuration comes from the running member's arguments.
  */
 async function dirsOf(
   [first, second]: readonly string[],

@@ -27,8 +27,8 @@ import type { ToolWorld } from '../tool.ts'
 import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
 
 /**
- * A gzip reader that returns as much as it can of a truncated file. The snapshot's seals are still
- * checked.
+ * A gzip reader that returns as much as it can of a truncated file. The snapshot's own checksums
+ * are still checked.
  */
 const COMPRESSION: Compression = {
   ...zlibCompression,
@@ -50,7 +50,7 @@ export async function readNewest(
   terminal: Terminal,
   top: string = '/',
 ): Promise<SnapshotRead> {
-  // A folder lists its newest snapshot first.
+  // `filesOf` lists the newest snapshot of a folder first.
   const [file = ''] = await filesOf('snapshot', [path], listSnapshots)
   if (file !== path) {
     terminal.printError(`The newest snapshot is ${shownName(file)}`)

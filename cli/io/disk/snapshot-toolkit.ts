@@ -1,4 +1,4 @@
-/** `zkSnapShotToolkit.sh`: prints a snapshot as Apache's does. */
+/** `zkSnapShotToolkit.sh`: prints a snapshot in the same way as Apache's tool of that name. */
 import { basename } from 'node:path'
 import { zxidOfName } from '../../../node/storage/file-names.ts'
 import { apacheSnapshotJson, apacheSnapshotLines } from '../../disk/apache-text.ts'

@@ -1,4 +1,7 @@
-/** `zkTxnLogToolkit.sh`: prints a transaction log, and repairs or cuts a copy, as Apache's does. */
+/**
+ * `zkTxnLogToolkit.sh`: prints a transaction log, or writes a repaired or truncated copy of it,
+ * like Apache's tool of that name.
+ */
 import { existsSync, fsyncSync, openSync, writeSync } from 'node:fs'
 import { basename } from 'node:path'
 import { createInterface } from 'node:readline/promises'

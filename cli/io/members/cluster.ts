@@ -34,7 +34,7 @@ export class Cluster {
     this.#name = name
   }
 
-  /** Opens a ZkCluster. Without `namespace`, that of the current context is used. */
+  /** Opens a ZkCluster. Without `namespace`, the namespace of the current context is used. */
   static async open(
     name: string,
     namespace: string | undefined,
@@ -79,13 +79,16 @@ export class Cluster {
       const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
       return { monitor, zabState }
     } catch (error) {
-      // Accounts that may read the ZkCluster often may not reach pods.
+      // Return the reason instead of failing, because accounts that may read the ZkCluster are
+      // often not allowed to reach its pods.
       const { message } = error as Error
       return hasReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
     }
   }
 
-  /** The member's clients and paths; undefined if it cannot be queried. */
+  /**
+   * Returns the member's busiest clients and paths, or undefined if the member cannot be queried.
+   */
   async top(pod: string): Promise<Answer | undefined> {
     return await this.#command(pod, 'top').catch(() => undefined)
   }
@@ -132,7 +135,7 @@ function isInPod(env: Environment): boolean {
   return isPod && existsSync(join(POD_ACCOUNT, 'token'))
 }
 
-/** Chooses the configuration like kubectl. */
+/** Returns the current namespace, from the same configuration that kubectl would use. */
 async function currentNamespace(env: Environment): Promise<string> {
   if (isInPod(env)) return readFileSync(join(POD_ACCOUNT, 'namespace'), 'utf8').trim()
   const { KubeConfig } = await import('@kubernetes/client-node')

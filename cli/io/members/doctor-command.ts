@@ -53,7 +53,7 @@ export async function doctor(
     }),
   )
   const servers = serversOf(members, settings.options.requestMaxBytes)
-  // The file says where the members are, unless the user has named servers too.
+  // Use the addresses from zoo.cfg, unless the user has also named servers with -server.
   const isFromFile = zooCfg !== undefined && settings.isNamed !== true
   const addresses = isFromFile
     ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
@@ -123,7 +123,8 @@ async function examine(
     return answer?.['error'] === null ? answer : undefined
   }
   const configuration = await ask('configuration')
-  // On a machine with several members, this may be the AdminServer of another one.
+  // On a machine with several members, the AdminServer that has answered may belong to another
+  // member.
   const isOwn =
     configuration !== undefined &&
     (status.id ?? configuration['server_id']) === configuration['server_id']
@@ -143,8 +144,8 @@ function isPurgingIn(text: unknown): boolean | undefined {
 }
 
 /**
- * Reads the validity of a server's certificate. It sends no data, so it needn't trust the
- * certificate, and can also find an expired one.
+ * Reads the validity period of a server's certificate. No data is sent over the connection, so the
+ * certificate needn't be trusted. That way, an expired certificate can be read too.
  */
 function shownCertificate(place: HostPort, tls: TlsOptions): Promise<Validity | undefined> {
   const server = { ...place, address: place.host, name: printHostPort(place) }

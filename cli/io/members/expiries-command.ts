@@ -1,4 +1,4 @@
-/** `zk expiries`: asks every member which sessions it has expired while it led. */
+/** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { askAdmin } from '../../../lib/base/io/ask.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'

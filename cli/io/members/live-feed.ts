@@ -1,12 +1,15 @@
 /**
- * Reads the state of all members from `/live` of one of them. That takes one connection instead of
- * several requests to each member.
+ * Reads the state of all members from the WebSocket `/live` of a single member. That takes one
+ * connection, instead of several requests to each member.
  */
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import type { Figure, Top } from '../../../lib/wire/top.ts'
 
 const FIRST_MESSAGE_MS = 2000
-/** How long a silent feed is trusted. A member reports once a second. */
+/**
+ * How long the feed may be silent before it counts as stopped. A member normally reports once a
+ * second.
+ */
 const SILENCE_MS = 3000
 
 export class LiveFeed {
@@ -23,7 +26,8 @@ export class LiveFeed {
       try {
         this.#take(JSON.parse(String(data)) as LiveMessage)
       } catch {
-        // The message isn't ours, so another program must be listening on this port.
+        // The message isn't in the format of `/live`, so another program must be listening on this
+        // port.
         socket.close()
       }
     })
@@ -52,8 +56,8 @@ export class LiveFeed {
   }
 
   /**
-   * Asks for the ranking, one query at a time. Returns undefined if the member doesn't support the
-   * query or doesn't answer.
+   * Asks for the busiest clients and paths. Only one query may be pending at a time. Returns
+   * undefined if the member doesn't support the query or doesn't answer.
    */
   top(by: Figure, count: number): Promise<Top | undefined> {
     return new Promise(resolve => {

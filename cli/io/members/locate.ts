@@ -1,6 +1,6 @@
 /**
- * Finds the client address of members whose server lines don't include one. Members on one machine
- * have different ports, so the answer at a guessed address may come from another member.
+ * Finds the client address of members whose `server.N` lines don't include one. Members on one
+ * machine have different ports, so the answer at a guessed address may come from another member.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
@@ -14,9 +14,12 @@ export interface MemberAddress {
   readonly id: number | undefined
   readonly place: HostPort
   readonly isVoter: boolean
-  /** True if the port is a guess, because the member's server line has no client port. */
+  /** True if the port is a guess, because the member's `server.N` line has no client port. */
   readonly isGuessed?: boolean
-  /** True if the member wasn't found, so that an answer from `place` says nothing about it. */
+  /**
+   * True if the member's client address wasn't found. An answer from `place` then says nothing
+   * about this member.
+   */
   readonly isUnlocated?: boolean
 }
 
@@ -32,7 +35,10 @@ interface Candidate {
   readonly id?: number | undefined
 }
 
-/** Tries the guessed addresses, those of `settings`, and those that the AdminServers report. */
+/**
+ * Finds the members' client addresses. It tries the guessed addresses, the servers in `settings`,
+ * and the addresses that the AdminServers report.
+ */
 export async function locate(
   members: readonly MemberAddress[],
   settings: Settings,
@@ -66,7 +72,7 @@ export async function locate(
     const place = candidates.find(each => isOf(each, member))?.place
     return place === undefined ? { ...member, isUnlocated: true } : { ...member, place }
   })
-  // If one member and one address remain, they belong together.
+  // If exactly one member and one address are still unmatched, that address must be the member's.
   const [lost, ...otherLost] = located.filter(({ isUnlocated }) => isUnlocated)
   const [free, ...otherFree] = candidates.filter(
     ({ place, isServing }) =>
@@ -100,8 +106,8 @@ async function identifyAll(
 }
 
 /**
- * Finds out which member answers at an address. `srvr` reports no id, but each session id begins
- * with that of its member, on Apache too.
+ * Finds out which member answers at an address. `srvr` reports no id, so this opens a session: the
+ * first byte of a session id is the id of the member that created it, in Apache ZooKeeper too.
  */
 async function identify(place: HostPort, { options }: Settings): Promise<Candidate> {
   const name = printHostPort(place)

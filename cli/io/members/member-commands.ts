@@ -1,4 +1,7 @@
-/** `zk health` and `zk hand-over`: what `main.js --health` and `--hand-over` do, and more. */
+/**
+ * `zk health` and `zk hand-over`, which are extended forms of `main.js --health` and
+ * `main.js --hand-over`.
+ */
 
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { DEFAULT_AUTH, handOver } from '../../../node/io/process/hand-over-command.ts'

@@ -1,4 +1,7 @@
-/** What our members report about their disk, their memory and a split. Apache's report nothing. */
+/**
+ * Collects what zkcluster members report about their disk, their memory and a split brain. Apache
+ * ZooKeeper servers report none of this.
+ */
 import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { shownBytes } from '../../../lib/base/amounts.ts'
 import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
@@ -17,8 +20,8 @@ const TEXT_MAX = 4000
 type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'>
 
 /**
- * Collects a member's reports. `srvr` is '' if the client port has not answered, which a lack of
- * memory can cause.
+ * Collects a member's reports. `srvr` is '' if the client port has not answered, which can happen
+ * when the member is short of memory.
  */
 export async function reportsOf(
   place: HostPort,
@@ -64,8 +67,8 @@ export function problemsOf(
 }
 
 /**
- * Finds the id of a member. While a member doesn't serve, only `disks` reports its id, and
- * `zabstate` doesn't.
+ * Finds the id of a member. While a member doesn't serve, its AdminServer reports the id in the
+ * command `disks`, but not in `zabstate`.
  */
 async function idOfMember(admin: string): Promise<number | undefined> {
   const { id, voters } = readDisks((await askAdmin(admin, 'disks', SERVING_MS)) ?? {})
@@ -73,7 +76,10 @@ async function idOfMember(admin: string): Promise<number | undefined> {
   return voters.length === 0 ? undefined : id
 }
 
-/** Detects a full tree with `mntr`, if the whitelist allows that command. */
+/**
+ * Uses `mntr` to detect that the znodes have filled the member's memory, if the whitelist allows
+ * that command.
+ */
 async function reportsOfMntr(
   place: HostPort,
   admin: string,

@@ -72,8 +72,9 @@ export async function ensembleStatus(
   const listed = membersOf(membership, given[0]?.place.port)
   const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
   const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT])
-  // If no member can be reached, their names may be valid only inside the ensemble's network. That
-  // says nothing about the members.
+  // If none of the configured members can be reached, their names may be valid only inside the
+  // ensemble's network. That doesn't mean that the members are down, so report only the servers
+  // that the user named.
   if (answers.every(({ srvr }) => srvr === ''))
     return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
   const voterIds = votersOf(membership).map(({ id }) => id)
@@ -95,7 +96,8 @@ async function statusByFile(
   const tls = tlsOf(options)
   const answers = await askAll(members, tls, adminPorts)
   const filed = judge(answers, { hasGroups })
-  // The file may not list the leader. Its learners have the same configuration.
+  // Prefer the leader, but the file may not list it. Followers and observers have the same
+  // configuration.
   const [source] = ['leader', 'follower', 'observer'].flatMap(mode =>
     filed.members.filter(({ id, role }) => id !== undefined && role === mode),
   )
@@ -116,8 +118,8 @@ async function statusByFile(
 }
 
 /**
- * Locates the members of a file. The default of -server isn't tried, because it may belong to a
- * different ensemble.
+ * Finds the client addresses of the members in a zoo.cfg. The default value of -server isn't tried,
+ * because that server may belong to a different ensemble.
  */
 export async function locateConfigured(
   members: readonly MemberAddress[],
@@ -130,8 +132,8 @@ export async function locateConfigured(
 }
 
 /**
- * Whether a server is standalone. If it was started on an ensemble's data, it still lists that
- * ensemble's members.
+ * Whether a server is standalone. This must be checked separately, because a standalone server that
+ * was started on an ensemble's data still lists that ensemble's members.
  */
 function isStandalone(srvr: string): boolean {
   return srvrMode(srvr) === 'standalone'
@@ -150,7 +152,8 @@ export async function namedMembers({
   return await Promise.all(
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
-      // A member that does not allow `srvr` says so even while it does not serve.
+      // If `srvr` isn't on a member's whitelist, the member answers the same whether it is serving
+      // or not. So try to open a session.
       const request = membershipAt(member.server, { ...options, readOnly: false })
       const failure = await request.then(
         () => undefined,
@@ -162,8 +165,8 @@ export async function namedMembers({
 }
 
 /**
- * Finds the members in a zoo.cfg, or else asks the servers for them. If none of the servers
- * answers, they are taken as the members.
+ * Finds the members in a zoo.cfg, or else asks the servers for them. If none of the named servers
+ * answers, these servers themselves are taken to be the members.
  */
 export async function findEnsemble(
   { server, options }: Settings,
@@ -205,8 +208,8 @@ async function membershipAt(addresses: string, options: ConnectOptions): Promise
 }
 
 /**
- * Replaces a wildcard address with `host`, where the member has answered. In containers, a member
- * often has 0.0.0.0 in its own server line.
+ * Replaces a wildcard address with `host`, the address at which the member has answered. In
+ * containers, a member often has 0.0.0.0 in its own `server.N` line.
  */
 export function withOwnHost(membership: Membership, host: string): Membership {
   const members = membership.members.map(member => ({
@@ -217,7 +220,8 @@ export function withOwnHost(membership: Membership, host: string): Membership {
 }
 
 /**
- * Returns the members with their client addresses. `port` is used for server lines that have none.
+ * Returns the members with their client addresses. `port` is used for `server.N` lines without a
+ * client port.
  */
 function membersOf(
   { members }: Pick<Membership, 'members'>,

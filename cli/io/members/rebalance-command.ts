@@ -75,7 +75,7 @@ export async function rebalanceClients(
 
 function adviceFor(refusal: string): string {
   if (refusal.startsWith('Not auth')) return SUPER_USER
-  // Apache before 3.9 takes no POST.
+  // The AdminServer of Apache ZooKeeper accepts POST requests only since 3.9.
   if (/^(Unknown command|status 40[45])/.test(refusal))
     return `its version lacks the command: upgrade it, or ${OTHERS}`
   return 'check that no other rebalancing runs, and try again'
@@ -116,8 +116,8 @@ async function findAdmins(
 }
 
 /**
- * Finds a member's AdminServer by trying each port. The order of the ports proves nothing, because
- * members may list different observers.
+ * Finds a member's AdminServer by trying each port. A port can't be matched to a member by its
+ * position in the list, because members may list different observers.
  */
 async function findAdmin(
   id: number,
@@ -130,8 +130,8 @@ async function findAdmin(
 }
 
 /**
- * Finds the observers that are connected. They need no server line, and by default the operator's
- * observers have none.
+ * Finds the observers that are connected. Observers don't need a `server.N` line in the
+ * configuration, and by default the operator's observers have none.
  */
 async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
   const answers = await Promise.all(
@@ -141,8 +141,8 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
 }
 
 /**
- * Returns the number of sessions with ephemeral znodes. A member that doesn't report it would also
- * ignore the request to exempt them.
+ * Returns the number of sessions with ephemeral znodes. Throws if the member doesn't report that
+ * number, because such a member would also ignore the request to keep those sessions connected.
  */
 function ephemeralOwners(id: number, monitor: Answer): number {
   const count = asNumber(monitor['load_ephemeral_owners'])
@@ -160,7 +160,8 @@ async function countClients(
     ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
   )
   const state = readZabState(zabState ?? {})
-  // On a machine with several members, this may be the AdminServer of another one.
+  // On a machine with several members, the AdminServer that has answered may belong to another
+  // member.
   if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
     throw new CommandError(

@@ -1,4 +1,4 @@
-/** `zk recover`: shows what the disks hold, and tells the members which one is right. */
+/** `zk recover`: shows what is on each member's disk, and tells the members whose data to keep. */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { askAdmin, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
@@ -43,13 +43,13 @@ const ANSWER_MS = 3000
 /** The timeout for a recovery, which waits for the member's disk writes. */
 const RECOVER_MS = 30_000
 /**
- * How long to wait until the members serve. That takes an election and a snapshot for each other
- * voter.
+ * How long to wait until the members serve. Before they do, they must elect a leader, which then
+ * sends a snapshot to each other voter.
  */
 const SERVE_MS = 30_000
 /**
- * How long to wait for a leader to step down. After losing its followers, it serves until
- * syncLimit, which is usually 10 s.
+ * How long to wait for a leader to step down. After losing its followers, a leader keeps serving
+ * until syncLimit has passed, which is usually after 10 s.
  */
 const STEP_DOWN_MS = 15_000
 const POLL_MS = 200
@@ -61,12 +61,12 @@ interface Answer {
   readonly own: ReportedDisk
   readonly heard: readonly ReportedDisk[]
   readonly voters: readonly PeerId[]
-  /** Members of version 0.2.0 send neither this field nor the next. */
+  /** Members of version 0.2.0 send neither `token` nor `recoveryRefusal`. */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
 }
 
-/** What `zk` sees at one time. */
+/** The state of all members as `zk` sees it at one moment. */
 interface View extends Sides {
   readonly answers: readonly Answer[]
 }
@@ -106,7 +106,7 @@ export async function recover(
     ...losses,
     ...backupText(chosen.own),
     ...votersText(voters, chosen.voters, reached, disks),
-    // Members of version 0.2.0 end no session.
+    // A recovery on version 0.2.0, which sends no token, doesn't end any sessions.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }
@@ -256,8 +256,8 @@ function stateOf({
 }
 
 /**
- * Merges the disks from all answers. A member's own report is newer than what others have heard of
- * it, so it wins.
+ * Merges the disks from all answers. A member's own report takes precedence over what other members
+ * last heard from it, because it is newer.
  */
 function disksOf(answers: readonly Answer[]): readonly ReportedDisk[] {
   const all = [...answers.flatMap(({ heard }) => heard), ...answers.map(({ own }) => own)]
@@ -267,8 +267,8 @@ function disksOf(answers: readonly Answer[]): readonly ReportedDisk[] {
 }
 
 /**
- * Suggests the next step. It mentions members that report no disk, because one of them may be
- * waiting for the decision.
+ * Suggests the next step. The advice mentions members whose disk is unknown, because one of them
+ * may be waiting for a recovery.
  */
 function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
   const { answers, disks } = view
@@ -305,7 +305,7 @@ function chosenOf(
 
 /**
  * Checks the voter ids in a dry run. In a real run, the chosen member checks them against its own
- * server lines.
+ * `server.N` lines.
  */
 function checkListed(
   voters: readonly PeerId[],
@@ -327,8 +327,8 @@ function checkListed(
 }
 
 /**
- * Refuses a recovery that isn't allowed. `zk` also asks Apache's members, because a member that is
- * cut off doesn't know that they serve.
+ * Refuses a recovery that isn't allowed. `zk` itself checks whether Apache ZooKeeper members are
+ * serving, because the chosen member can't know that if it is cut off from them.
  */
 function checkRecoveryAllowed(
   { own, voters, recoveryRefusal }: Answer,
@@ -361,7 +361,10 @@ async function order(
   throw new CommandError(`the member refuses: ${String(error)}`, isAuth ? hint : undefined)
 }
 
-/** Whether a member serves by now. Throws if it serves a different history than the chosen one. */
+/**
+ * Waits until the member serves, and returns false if it doesn't in time. Throws if it serves a
+ * different history than the chosen one.
+ */
 async function serves({ url }: Answer): Promise<boolean> {
   let identity: bigint | undefined
   for (

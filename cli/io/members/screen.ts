@@ -16,7 +16,7 @@ const CLEAR_BELOW = `${ESC}J`
 
 /**
  * The keys that end the program: q, Ctrl-C, Ctrl-D and Escape. Arrow keys don't match, because they
- * send more than Escape.
+ * send further characters after Escape.
  */
 const END_KEYS: ReadonlySet<string> = new Set(['q', 'Q', '\x03', '\x04', '\x1b'])
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
@@ -28,7 +28,7 @@ type Output = Pick<WriteStream, 'write'> & Partial<Pick<WriteStream, 'isTTY' | '
 export class Screen {
   /** Whether the output is a terminal. Otherwise pages are not drawn. */
   readonly isFull: boolean
-  /** Gets the keys that do not end the program. */
+  /** Called with each key that does not end the program. */
   onKey: (key: string) => void = () => {}
   readonly #input: Input
   readonly #output: Output

@@ -31,14 +31,16 @@ export interface TopSource {
   loads(): Promise<readonly MemberLoad[]>
   /** Returns the busiest clients and paths since the previous call, which must have been recent. */
   ranking(by: Figure, count: number): Promise<Top>
-  /** Searches for members that have joined. Rejects if none can be found. */
+  /**
+   * Searches for members that have joined the ensemble. Rejects if no member can be found at all.
+   */
   search(signal: AbortSignal): Promise<void>
 }
 
 /**
- * Finds the members, and returns the source of their loads. After the first search, a member that
- * has `/live` reports the loads of all. Otherwise, and while it lacks figures, each member is
- * queried.
+ * Finds the members, and returns the source of their loads. Once the members are found, one
+ * member's `/live` feed supplies the loads of all. If no member has that feed, or its figures are
+ * still incomplete, each member is queried separately.
  */
 export async function serverSource(
   settings: Settings,
@@ -64,7 +66,10 @@ export async function serverSource(
   const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
     printHostPort({ host, port: portOf(i) })
   let finding: Promise<readonly UnlistedObserver[]> | undefined
-  /** Searches once for each frame, so that a removed observer is not shown as a failure. */
+  /**
+   * Search for unlisted observers again for each refresh of the screen, so that an observer that
+   * was removed is not shown as failed.
+   */
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
     const { members, adminPort } = ensemble
     const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
@@ -104,7 +109,9 @@ export async function serverSource(
   }
 }
 
-/** Computes rates between two calls. */
+/**
+ * Turns a function that samples counters into one that returns the rates since its previous call.
+ */
 function sampled(sample: () => Promise<readonly MemberSample[]>): TopSource['loads'] {
   let before: readonly MemberSample[] = []
   return async () => {
@@ -127,7 +134,8 @@ async function queryMember(
     askAdmin(admin, 'zabstate'),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
-  // On a machine with several members, this may be the AdminServer of another one.
+  // On a machine with several members, the AdminServer that has answered may belong to another
+  // member.
   const isOwn = id === undefined || (readZabState(zabState).id ?? id) === id
   return {
     atMs: performance.now(),

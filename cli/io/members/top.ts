@@ -20,7 +20,10 @@ const INTERVAL_S = '1'
 const INTERVAL_MAX_S = 3600
 const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
-/** With a longer interval, clients and paths are measured only during this much of its end. */
+/**
+ * If the refresh interval is longer than this, clients and paths are measured only during this last
+ * part of it.
+ */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 
@@ -56,7 +59,7 @@ export async function top(
     await pause(Math.min(seconds * 1000, MEASURED_MAX_MS), undefined, { signal })
     return await unlessEnded(readFrame(by), signal)
   }
-  // In the shell, the keys belong to the next command.
+  // In the shell, print only one page, because keystrokes there belong to the next command.
   if (flags.has('once') || isShell) {
     const found = await next()
     return { text: textOf(found, ANY_SIZE), json: jsonOf(found) }
@@ -68,7 +71,7 @@ export async function top(
   try {
     if (screen.isFull) screen.show(textOf(first, screen.size))
     for (let count = 0; ; count++) {
-      // If the search fails, the known members stay.
+      // If the search fails, keep showing the members that are already known.
       if (count % FRAMES_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
       const found = await next(screen.ended)
       if (wantsJson)
@@ -95,7 +98,7 @@ function jsonOf({ members, ranking: { clients, paths, missing } }: Frame): objec
   return { members, clients, paths, unranked: missing }
 }
 
-/** Rejects as soon as the signal is aborted. */
+/** Waits for `work`, but rejects as soon as the signal is aborted. */
 function unlessEnded<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (signal === undefined) return work
   return new Promise((resolve, reject) => {

@@ -28,19 +28,24 @@ export interface UnlistedObserver {
   readonly id: number
   readonly host: string
   /**
-   * The `host:port` of its AdminServer, or undefined if none on its host has answered with its id.
+   * The `host:port` of the observer's AdminServer, or undefined if no AdminServer on its host has
+   * answered with the observer's id.
    */
   readonly admin: string | undefined
 }
 
-/** Asks the AdminServers of the voters. Each of `ports` is tried for each observer. */
+/**
+ * Finds the unlisted observers by asking the voters' AdminServers. To find an observer's own
+ * AdminServer, each of `ports` is tried.
+ */
 export async function findUnlisted(
   voterAdmins: readonly string[],
   listed: readonly { readonly id: number | undefined }[],
   ports: readonly number[],
   limitMs: number = ADMIN_MS,
 ): Promise<readonly UnlistedObserver[]> {
-  // Without ids, the configuration is unknown, and a member could appear twice.
+  // If the ids of the listed members are unknown, a listed observer can't be recognised, and would
+  // appear twice.
   if (listed.some(({ id }) => id === undefined)) return []
   const answers = await Promise.all(voterAdmins.map(each => askAdmin(each, 'observers', limitMs)))
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
@@ -54,8 +59,8 @@ export async function findUnlisted(
 }
 
 /**
- * Returns the id of the member at an AdminServer. While an observer synchronises, only `disk`
- * reports its id.
+ * Returns the id of the member at an AdminServer. While an observer synchronises, only the command
+ * `disk` reports its id.
  */
 async function idAt(admin: string, limitMs: number): Promise<number | undefined> {
   const state = await askAdmin(admin, 'zabstate', limitMs)

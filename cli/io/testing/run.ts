@@ -57,7 +57,7 @@ export async function typed(
 
 export const DECLINES: Knobs = { confirm: async () => false }
 
-/** The user agrees, but `work` happens while the question is shown. */
+/** Simulates a user who agrees to a question, and runs `work` while that question is shown. */
 export function meanwhile(work: () => unknown): Knobs {
   return {
     confirm: async () => {

@@ -1,4 +1,4 @@
-/** A user at a terminal with the shell. */
+/** Simulates a user who types into the shell on a terminal. */
 import { EventEmitter, once } from 'node:events'
 import { PassThrough, Writable } from 'node:stream'
 import { stripVTControlCharacters } from 'node:util'
@@ -29,7 +29,10 @@ export class User {
     this.#exitCode = runShell(this.#session, terminal, { input: this.#input, output }, historyFile)
   }
 
-  /** Presses the keys, and waits for the text. Returns what was printed up to its end. */
+  /**
+   * Presses the keys, and waits until the output matches `expected`. Returns the output up to the
+   * end of the match.
+   */
   async type(keys: string, expected: RegExp): Promise<string> {
     for (const key of keys.replaceAll('\n', '\r')) this.#input.write(key)
     const signal = AbortSignal.timeout(WAIT_MS)
