@@ -10,14 +10,14 @@ import type { Listed } from './store.ts'
 import { isBeyond, type Target, timeText } from './target.ts'
 
 /**
- * A period that can be restored: full copies, and the segments that follow the first copy without a
- * hole.
+ * A period of time whose states can all be restored. It consists of full copies, and of the
+ * segments that follow the first copy without a gap.
  */
 export interface Window {
   readonly timeline: string
   /** The full copies, oldest first. */
   readonly copies: readonly [Copy, ...Copy[]]
-  /** Returns the time that a copy represents. See `momentsOf`. */
+  /** Returns the point in time whose state a copy holds. See `momentsOf`. */
   readonly momentMs: (copy: Copy) => number
   /**
    * The segments, sorted by `after`. They may overlap, because two archivers may write at the same
@@ -42,14 +42,17 @@ interface Contents extends Described {
   readonly writtenMs: number
   /** Descriptions of the objects that are missing. */
   readonly holes: readonly string[]
-  /** True if transactions were archived after the end of the last window. */
+  /**
+   * True if the newest transactions can't be restored, because they were archived after the end of
+   * the last window.
+   */
   readonly isEndLost: boolean
 }
 
 export interface Timeline extends Contents, Descent {
   /**
-   * The number of znodes in its last copy. It is read only if the user may have to choose between
-   * timelines.
+   * The number of znodes in the timeline's last full copy. This number is fetched only if the user
+   * may have to choose between timelines.
    */
   readonly znodes?: number | undefined
 }
@@ -59,24 +62,24 @@ export interface Catalog {
   readonly listed: ReadonlyMap<string, Listed>
   /** The timelines that hold data, or once did. Successors come after their predecessors. */
   readonly timelines: readonly Timeline[]
-  /** Timelines whose first copy is not complete. */
+  /** The timelines whose first full copy has not been stored completely. */
   readonly unfinished: readonly Timeline[]
   /** Keys of objects that no archiver wrote. Nothing reads or deletes them. */
   readonly strays: readonly string[]
 }
 
-/** If two clocks differ by more than this, one is wrong. */
+/** If two clocks differ by more than this, one of them is considered wrong. */
 export const CLOCK_SKEW_MS = 300_000
 
-/** A full copy, and the segments that follow it. */
+/** A full copy and the segments that follow it, which is what a restore needs. */
 export interface Chain {
   readonly copy: Copy
   readonly segments: readonly Segment[]
 }
 
 /**
- * Builds the catalog from a listing. `headers` has the records that could be read, by timeline
- * name.
+ * Builds the catalog from a listing of the store. `headers` maps the name of each timeline to its
+ * header, if that could be read.
  */
 export function catalogOf(
   location: string,
@@ -126,8 +129,9 @@ interface Growing extends Window {
 type Found = ReadonlyMap<Named, Listed>
 
 /**
- * Returns the latest time that an object covers. A copy or a mark covers nothing after its upload,
- * even if its name has a later time.
+ * Returns the latest time that an object covers. A full copy or a mark (the record of an idle
+ * period) can't cover anything after its upload, even if a wrong clock has put a later time into
+ * its name.
  */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
@@ -137,9 +141,10 @@ function reachMs(named: Named, found: Found): number {
 }
 
 /**
- * Returns the time that each copy represents. The time in its name may come from a clock that was
- * behind. So a copy counts as no older than any segment or copy before it, as far as that object's
- * name and the store's clock agree.
+ * Returns the point in time whose state each copy holds. The time in a copy's name may come from a
+ * clock that was behind. So a copy is never dated earlier than a segment or copy that precedes it.
+ * Each of those counts with the earlier of two times: the one in its name, and its upload time in
+ * the store.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -244,7 +249,7 @@ export function windowText({ copies: [first], last, fromMs, untilMs }: Window): 
   return `${timeText(fromMs)} to ${timeText(untilMs)} (${hex(first.zxid)} to ${hex(last)})`
 }
 
-/** Returns the chains that lead to the target, shortest first. */
+/** Returns the chains from which the target can be restored, shortest first. */
 export function chainsTo(window: Window, target: Target): readonly Chain[] {
   const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, window.momentMs(copy)))
   return copies.toReversed().map(copy => chainFrom(window, copy))

@@ -8,7 +8,7 @@ import { headsOf, timelinesInLine } from './descent.ts'
 import { ArchiveError } from './errors.ts'
 import { isBeyond, type Target, targetText, timeText } from './target.ts'
 
-/** What the user has said about the timeline. */
+/** The user's options for choosing a timeline. */
 export interface TimelineChoice {
   /** The name of the only timeline to consider. */
   readonly timeline?: string | undefined
@@ -18,7 +18,7 @@ export interface TimelineChoice {
   readonly owner?: string | undefined
 }
 
-/** Messages list the newest windows only. */
+/** Messages list only this many of the newest windows. */
 const LISTED_MAX = 5
 
 export function ownerText({ header }: Timeline): string {
@@ -97,7 +97,8 @@ export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoic
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  // The same time can be on both sides of a gap only if a clock was wrong.
+  // If timelines on both sides of a gap contain the same time, a clock must have been wrong, and
+  // the user has to choose.
   const isAcrossGap =
     target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
   if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {

@@ -1,4 +1,7 @@
-/** Works out which timeline continues which (archive.md "Descent"), without relying on clocks. */
+/**
+ * Works out which timeline is the continuation of which other (archive.md "Descent"), without
+ * relying on clocks.
+ */
 import { epochOf, type Zxid, zxid } from '../lib/wire/ids.ts'
 import type { HeaderFields } from './records.ts'
 
@@ -10,30 +13,39 @@ export interface Described {
   /** The lowest and the highest zxid that its objects name. */
   readonly start: Zxid
   readonly end: Zxid
-  /** The time of its last mark, or 0 if it has none. */
+  /** The time of the timeline's last mark (the record of an idle period), or 0 if it has none. */
   readonly markedMs: number
 }
 
 export interface Descent extends Described {
-  /** A number that is higher than that of every timeline in the archive when this one began. */
+  /**
+   * A number that is higher than the generation of every timeline that was in the archive when this
+   * timeline began.
+   */
   readonly generation: number
   /**
-   * An id shared by timelines that are separated only by gaps. Within one history, equal zxids mean
-   * equal transactions.
+   * An id that timelines share if they record the same sequence of transactions, with nothing but
+   * gaps between them. Within one history, the same zxid always means the same transaction.
    */
   readonly history: string
-  /** Its predecessors, and where each ended when this one began. */
+  /**
+   * The names of the timeline's predecessors, each with its last zxid at the time when this
+   * timeline began.
+   */
   readonly follows: ReadonlyMap<string, Zxid>
 }
 
 /** Only a restore or a recovery produces an epoch this high. */
 export const RESTORED_EPOCH_MIN = 10_000
-/** How long after a successor began a second archiver may still write a mark to the parent. */
+/**
+ * After a successor has begun, a second archiver may still write a mark to the parent timeline for
+ * this long.
+ */
 const LATE_MARK_MS = 15_000
 
 /**
- * Whether the timeline has an owner record. Older archivers recorded only a parent, which could
- * even belong to another ensemble.
+ * Whether the timeline has an owner record. Older archivers wrote no such record. They recorded
+ * only a parent timeline, which could even belong to another ensemble.
  */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
@@ -56,8 +68,8 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
 }
 
 /**
- * Orders two timelines. The archivers of one ensemble must agree on the last one, even while both
- * are writing.
+ * Orders two timelines. Two archivers of one ensemble must agree on which timeline is the last,
+ * even while both are writing.
  */
 function compare(a: Descent, b: Descent): number {
   return (
@@ -93,7 +105,10 @@ function descentOf(
   }
 }
 
-/** Whether `later` is a successor of `earlier`, and `earlier` has not grown since. */
+/**
+ * Whether `later` is a successor of `earlier`, and `earlier` has received no transactions since
+ * `later` began.
+ */
 export function succeeds(later: Descent, earlier: Descent): boolean {
   const owner = earlier.header?.owner
   if (later === earlier || (owner !== undefined && owner !== (later.header?.owner ?? owner)))
@@ -105,8 +120,8 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
 }
 
 /**
- * Whether the parent's ensemble kept serving after this timeline began. An idle ensemble adds no
- * transactions, but its archiver still writes marks.
+ * Whether the parent's ensemble kept serving after this timeline began. This is judged by the
+ * parent's marks, because an archiver writes them even when its ensemble is idle.
  */
 function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   if (header?.parent?.timeline !== name) return false
@@ -121,7 +136,8 @@ export function replacementOf<T extends Descent>(all: readonly T[], name: string
 }
 
 /**
- * Returns the timelines that have no successor. If there is more than one, the archive has forked.
+ * Returns the timelines that have no successor. If there is more than one, the archive holds
+ * several independent lines of timelines.
  */
 export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
   const replaced = new Set(all.flatMap(({ header }) => header?.replaces ?? []))

@@ -33,7 +33,10 @@ interface Directories {
 
 interface Loaded {
   readonly database: Database
-  /** A fuzzy snapshot shows parts of the transactions up to this one. */
+  /**
+   * The zxid from which the tree is exact. A snapshot is fuzzy: it may contain parts of the
+   * transactions up to this zxid.
+   */
   readonly exactAt: Zxid
   /** The digest of the whole tree at `exactAt`, if the snapshot states it. */
   readonly digest: bigint | undefined
@@ -66,7 +69,7 @@ export class DirectoryHistory implements History {
 
   async end(): Promise<End> {
     let end: End | undefined
-    // The newest file may have no record yet.
+    // Try older log files too, because the newest one may have no record yet.
     for (const start of (await this.#logStarts()).toReversed()) {
       await this.#scan(start, txn => {
         end = { zxid: txn.zxid, untilMs: txn.timeMs }
@@ -85,11 +88,13 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Returns the newest state. Fails if other files show that the log lacks its last transactions.
+   * Returns the newest state. Fails if the other files show that the last transactions are missing
+   * from the transaction log.
    */
   async #newest(scope: Scope): Promise<PastState> {
     const { disk, snapshots, logs } = this.#of
-    // A running member writes its log first, so the log is read last.
+    // Read the transaction log last. A running member writes its log before its other files, so in
+    // this order the log can't appear to lag behind them.
     const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
     const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
     const end = await this.end()
@@ -97,7 +102,8 @@ export class DirectoryHistory implements History {
     if (file !== undefined && logged < file.zxid) {
       throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
     }
-    // Every snapshot is followed by a new log file, which the member starts at its next write.
+    // After each snapshot, a member starts a new log file at its next write. If there is no such
+    // file, either nothing was written or the file is missing.
     const newestLog = (await this.#logStarts()).at(-1) ?? NO_ZXID
     if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
@@ -112,8 +118,8 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Warns if the files seem to be a bad copy. It is only a warning, because a crash, a standalone
-   * run or a wrong clock leaves the same signs.
+   * Warns if the files seem to have been copied incompletely or mixed up. This is only a warning,
+   * because a crash, a standalone run or a wrong clock leaves the same signs.
    */
   async #warnOfBadCopy({ zxid: logged, untilMs }: End, hasCommit: boolean): Promise<void> {
     const { disk, snapshots, logs, warn } = this.#of
@@ -137,7 +143,10 @@ export class DirectoryHistory implements History {
       )
   }
 
-  /** Returns the state at a time. Snapshots carry no time, so it is looked up in the log. */
+  /**
+   * Returns the state at a time. Snapshots carry no time, so the last zxid before that time is
+   * looked up in the transaction log.
+   */
   async #atTime(target: Target, scope: Scope): Promise<PastState> {
     const { logs, warn } = this.#of
     let last: Pick<Txn, 'zxid' | 'timeMs'> | undefined
@@ -151,7 +160,8 @@ export class DirectoryHistory implements History {
       if (next === undefined) throw this.#noLog()
       throw outside(target, `${logs} holds transactions from ${timeText(next.timeMs)} on`)
     }
-    // A later snapshot may hold transactions that the log lacks, and their times are unknown.
+    // Use no snapshot after `last`. It may hold transactions that the log lacks, and those might be
+    // later than the target.
     if (next !== undefined) {
       return await this.#restore({ kind: 'before', zxid: next.zxid }, scope, last.zxid, target)
     }
@@ -230,7 +240,8 @@ export class DirectoryHistory implements History {
     } catch (error) {
       throw isDamage(error) ? this.#mixed(error.message) : error
     }
-    // With a whole tree, the digest has already verified everything that was applied.
+    // If the whole tree is loaded, its digest has already verified every applied transaction, so
+    // only the epoch changes after those are left to check.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
@@ -238,8 +249,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Checks for missing transactions at changes of the epoch. It replays the log again, for only the
-   * znodes that the witnesses change.
+   * Checks that no transactions are missing where the epoch changes (see log-seams.ts). To do so,
+   * it replays the log again, keeping only the znodes that are changed by the first transaction
+   * with a digest in each new epoch.
    */
   async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
@@ -270,7 +282,8 @@ export class DirectoryHistory implements History {
     if (stated > NO_ZXID && point?.zxid === stated && point.version === DIGEST_VERSION) {
       return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
     }
-    // Snapshots from a leader, and those of older versions, do not say where they end.
+    // Snapshots that a leader has sent, and those of older versions, don't state their last zxid.
+    // So also look for the newest zxid in the znodes' stats.
     const [seen] = newestStatChange(database.tree)
     const exactAt = seen > stated ? seen : stated
     const digest = exactAt === NO_ZXID ? newDatabase().tree.digest : undefined
@@ -282,8 +295,8 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Returns the first zxid of each log file. Logs are required, because snapshots alone would give
-   * an old state that looks complete.
+   * Returns the first zxid of each log file. Throws if there are no transaction logs, because
+   * snapshots alone would give an outdated state that looks complete.
    */
   async #logStarts(): Promise<readonly Zxid[]> {
     const files = await listLogs(this.#of.disk, this.#of.logs)
@@ -296,8 +309,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * The error for files of different ensembles. Falling back to an older snapshot would hide it,
-   * because the first snapshot is empty and fits any log.
+   * Returns the error for a snapshot and a log that come from different ensembles. Falling back to
+   * an older snapshot would hide this problem, because a member's first snapshot is empty and so
+   * fits any log.
    */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`
@@ -327,8 +341,8 @@ export class DirectoryHistory implements History {
         return
       } catch (error) {
         if (!(error instanceof StorageError)) throw error
-        // A member may have written while its log was read. Real damage fails at the same place in
-        // every attempt.
+        // Try again, because a running member may have been writing while its log was read. Real
+        // damage fails at the same place in every attempt.
         if (next === from && attempt > 1) throw converted(error)
         from = next
       }

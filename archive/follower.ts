@@ -1,6 +1,7 @@
 /**
- * Follows a leader over one connection, as an observer without an id (quorum.md "Discovery and
- * synchronisation"). It promises no epoch and stores nothing, so it has no effect on elections.
+ * Follows a leader over one connection, as an observer without an id
+ * (quorum.md "Discovery and synchronisation"). The follower never commits to an epoch and stores
+ * nothing, so it has no effect on elections.
  */
 
 import { epochOf, hex, makeZxid, NO_ZXID, type Zxid } from '../lib/wire/ids.ts'
@@ -28,11 +29,12 @@ import { Replay, txnAt } from './replay.ts'
 import { typeOf } from './segment-log.ts'
 import { NEWEST } from './target.ts'
 
-/** The end of a timeline. */
+/** The current end of a timeline, from which the archiver continues. */
 export interface Tip {
   readonly zxid: Zxid
   /**
-   * The last transaction, and the zxid before it. It is undefined if the timeline ends with a copy.
+   * The last transaction, and the zxid of the transaction before it. Undefined if the timeline ends
+   * with a full copy.
    */
   readonly last: { readonly entry: Uint8Array; readonly after: Zxid } | undefined
   readonly ensemble: string | undefined
@@ -51,7 +53,10 @@ export class HistoryBreak extends Error {
   }
 }
 
-/** A tree received from the leader, exact at one transaction and no longer modified. */
+/**
+ * A tree received from the leader. It is no longer fuzzy, but shows the exact state after one
+ * transaction, and it isn't modified any more.
+ */
 export interface ReceivedTree {
   readonly database: Database
   /** The time of its last transaction, or 0 if that is unknown. */
@@ -61,8 +66,8 @@ export interface ReceivedTree {
 export interface FollowerEvents {
   send(packet: QuorumPacket): void
   /**
-   * Delivers the next transaction after the tip or the tree. Until `upToDate`, it may be
-   * uncommitted. The callee may keep the bytes.
+   * Delivers the next transaction after the tip or the tree. Until `upToDate` has been called, the
+   * transaction may still be uncommitted. The callee may keep the bytes.
    */
   transaction(zxid: Zxid, entry: Uint8Array): void
   /** Reports that the leader has a quorum, so everything that it has sent is committed. */
@@ -87,14 +92,15 @@ export class ArchiveFollower {
   /** The leader's epoch, or -1 until the leader has answered. */
   epoch = -1
   ensemble: string | undefined = undefined
-  /** The leader's server lines. */
+  /** The `server.N` lines of the leader's configuration. */
   members = ''
   isUpToDate = false
   readonly #tip: Tip | undefined
   readonly #events: FollowerEvents
   #reached: Zxid
   /**
-   * The last archived transaction, if the leader must send it again as proof of the same history.
+   * The last archived transaction. It is set if the leader must send that transaction again, to
+   * prove that it has the same history.
    */
   #overlap: Uint8Array | undefined = undefined
   /** The last transaction on this link. */
@@ -105,7 +111,9 @@ export class ArchiveFollower {
   #replay: Replay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
-  /** Follows from `tip` on. Without a tip, the follower asks for the whole tree. */
+  /**
+   * The follower asks for the transactions after `tip`. Without a tip, it asks for the whole tree.
+   */
   constructor(tip: Tip | undefined, events: FollowerEvents) {
     this.#tip = tip
     this.#events = events
@@ -166,9 +174,9 @@ export class ArchiveFollower {
   }
 
   /**
-   * Checks that the leader continues our history, which equal zxids don't prove. A zkcluster leader
-   * sends the identity of its ensemble, and any other leader is asked to repeat the last archived
-   * transaction. Without either proof, the archiver needs a whole tree.
+   * Prepares the check that the leader continues the archived history. Equal zxids don't prove
+   * that. A zkcluster leader sends the identity of its ensemble, and any other leader is asked to
+   * repeat the last archived transaction. Without either proof, the archiver needs a whole tree.
    */
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)
@@ -209,8 +217,8 @@ export class ArchiveFollower {
   }
 
   #onTransaction(zxid: Zxid, entry: Uint8Array): void {
-    // Skip duplicates. Apache's leader sends a transaction twice if it commits it as the
-    // synchronisation begins.
+    // Skip duplicates. Apache's leader sends a transaction twice if that transaction is committed
+    // just as the synchronisation begins.
     if (zxid <= this.#reached) return
     const overlap = this.#overlap
     if (overlap !== undefined && !isSameTxn(entry, overlap)) {
@@ -248,8 +256,9 @@ export class ArchiveFollower {
 
 /**
  * Detects that the leader's tree was replaced. Apache's `/commands/restore` replaces the tree of a
- * running leader without a transaction. The archiver holds no tree, but a transaction that changes
- * no znode must repeat the last digest.
+ * running leader without a transaction. The archiver has no tree to compare with. But a transaction
+ * that changes no znode must have the same digest as the one before it, so a different digest
+ * reveals the replacement.
  */
 function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
   const type = typeOf(entry)

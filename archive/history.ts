@@ -19,7 +19,7 @@ export interface PastState {
 
 /** The ensemble that a state came from. */
 export interface Origin {
-  /** Names the timeline and its owner. */
+  /** A text that names the timeline and its owner. */
   readonly text: string
   readonly owner: string | undefined
   /** The quorum addresses of that ensemble and of its successors. */
@@ -33,7 +33,10 @@ export interface End {
 }
 
 export interface HistoryReader {
-  /** Starts a run of transactions without a gap. Nothing is known about the time before it. */
+  /**
+   * Announces a run of consecutive transactions that follows the zxid `after`. Transactions before
+   * this run may be missing.
+   */
   begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */
   take(txn: Txn): void

@@ -1,27 +1,37 @@
 /**
- * Finds transactions that a log lacks before a new epoch. Zxids can't reveal that, because the
- * first zxid of an epoch may follow any other. But a transaction changes the leader's digest by as
- * much as it changes its own znodes. So these few znodes are enough for the check.
+ * Detects transactions that are missing from a transaction log just before a new epoch. Zxids can't
+ * reveal such a gap, because the first zxid of an epoch may follow any zxid. Digests can: a
+ * transaction changes the digest of the whole tree by exactly as much as it changes the digests of
+ * the znodes that it touches. If the recorded digests differ by another amount, transactions are
+ * missing. Only those few znodes need to be loaded for the check.
  */
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import { follows } from '../node/storage/recovery.ts'
 
-/** A change of the epoch, with its witness: the first transaction after it that has a digest. */
+/**
+ * A place in the log where the epoch changes. Its `witness` is the first transaction after the
+ * change that has a digest.
+ */
 export interface Seam {
   readonly after: Zxid
   readonly next: Zxid
   readonly witness: Zxid
   /** The znodes that the witness changes. */
   readonly paths: readonly string[]
-  /** The change in the leader's digest, as an unsigned 64-bit number. */
+  /**
+   * By how much the leader's digest has changed from before the epoch change to after the witness,
+   * as an unsigned 64-bit number.
+   */
   readonly difference: bigint
 }
 
 /**
- * Whether the zxids show a hole. A member that gets a snapshot from its leader never logs the
- * transactions before it. The zxid with which an epoch begins names no transaction.
+ * Whether the zxids show that transactions are missing between `after` and `next`. A snapshot in
+ * between is such a sign, because a member that gets a snapshot from its leader never logs the
+ * transactions before it. A snapshot at the first zxid of an epoch doesn't count, because that zxid
+ * belongs to no transaction.
  */
 export function isHole(after: Zxid, next: Zxid, snapshots: readonly Zxid[]): boolean {
   if (next === after + 1n) return false

@@ -1,4 +1,4 @@
-/** The names of objects (archive.md "Names"). A listing alone tells what can be restored. */
+/** The names of objects (archive.md "Names"). The names alone show what can be restored. */
 import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'
@@ -13,7 +13,7 @@ export interface Copy {
   readonly kind: 'copy'
   readonly timeline: string
   readonly zxid: Zxid
-  /** The time of the copy. None of its transactions is later. */
+  /** The time of the copy. It contains no transaction with a later time. */
   readonly timeMs: number
 }
 

@@ -6,13 +6,17 @@ import { hasOwnerRecord, headsOf, replacementOf, timelinesInLine } from './desce
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
-/** What the user has told the archiver. */
+/** The archiver's options that concern the ownership of the archive. */
 export interface Claimant {
-  /** A name that an ensemble shares with its successors. On Kubernetes, it is `namespace/name`. */
+  /**
+   * A name that identifies the ensemble, and also the ensembles that later replace it. On
+   * Kubernetes, it is `namespace/name`.
+   */
   readonly owner?: string | undefined
   /**
-   * The last timeline of the line that the user wants to replace. The option works only once,
-   * because the take-over ends that line.
+   * Takes the archive over from another ensemble. The value is the name of that ensemble's last
+   * timeline. The option works only once, because after the take-over that timeline is no longer
+   * the last.
    */
   readonly takeOver?: string | undefined
 }
@@ -30,12 +34,16 @@ export interface EnsembleIdentity {
 export type TimelineEntry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
-  /** The ensemble may succeed `parent`, if its tree proves that it descends from that line. */
+  /**
+   * The ensemble may succeed `parent`, if its tree proves that it descends from `parent` or one of
+   * its predecessors.
+   */
   | { readonly kind: 'successor'; readonly parent: Timeline }
 
 /**
- * The most elections that are assumed to happen during a gap. A restore raises the epoch by far
- * more, because it derives the epoch from the clock in seconds.
+ * The most elections that are assumed to happen during a gap in the archive. If the epoch has risen
+ * by more, the ensemble must have been restored, because a restore derives the epoch from the clock
+ * in seconds.
  */
 const ELECTIONS_MAX = 100
 /**
@@ -61,8 +69,9 @@ export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): 
 }
 
 /**
- * Whether the timeline's ensemble had entirely different addresses. That reveals a clone of its
- * disks, which has the same identity and zxids.
+ * Whether the ensemble that wrote the timeline shares no address with `members`. This is how an
+ * ensemble that runs on cloned disks is recognised, since it has the same ensemble id and zxids as
+ * the original.
  */
 export function isElsewhere({ header }: Timeline, members: string): boolean {
   return header?.members?.split(',').every(each => !members.split(',').includes(each)) ?? false
@@ -77,8 +86,8 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
 }
 
 /**
- * Returns the timeline that the archiver tries to continue. Until a leader answers, it knows only
- * `members`.
+ * Returns the timeline that the archiver tries to continue. Until a leader has answered, the
+ * archiver knows only the members' addresses.
  */
 export function ownTimeline(
   catalog: Catalog,
@@ -86,7 +95,8 @@ export function ownTimeline(
   known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
-  // An ensemble that fits only an earlier timeline of a history has left that history.
+  // Consider only the last timeline of each history. An ensemble that matches only an earlier one
+  // no longer follows that history.
   const open = catalog.timelines.filter(
     each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
   )
@@ -116,7 +126,8 @@ export function entryOf(
 
 /**
  * Whether the ensemble of `parent` kept serving after this one was restored. If so, this ensemble
- * is a copy rather than a successor, even while the original's archiver is down.
+ * is a copy of a live ensemble rather than its successor. That holds even if the original's
+ * archiver is down at the moment.
  */
 export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
@@ -127,7 +138,7 @@ export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs:
   return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
 }
 
-/** The reason for an entry that is `refused`. */
+/** Explains why an ensemble was refused (`TimelineEntry` with the kind `refused`). */
 export function refusalReason(head: Timeline, claimant: Claimant): string {
   if (isOpenTo(head, claimant)) {
     return "but this ensemble's data does not descend from those backups"
@@ -171,7 +182,8 @@ export function placeAfter(
 ): TimelinePlacement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
-  // If the parent's objects were deleted, only its record has a time, and all after it is lost.
+  // If the parent's objects were deleted, the only known time is the start time in its record, and
+  // everything after that time is lost.
   const time = untilMs === 0 && parent.header ? parent.header.began : timeText(untilMs)
   return {
     cause: isGap ? 'gap' : 'other-history',
@@ -179,15 +191,16 @@ export function placeAfter(
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
     follows: endsOf(timelinesInLine(timelines, parent).map(({ name, end }) => [name, end])),
-    // List the replaced timelines again, because the record of the take-over expires before they
-    // do.
+    // List the replaced timelines again, because the timeline that first recorded the take-over may
+    // expire before they do.
     replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
   }
 }
 
 /**
- * Returns the placement of a timeline that takes the archive over and ends all lines. Of the old
- * lines, only that of `own`, the same ensemble's earlier timeline, continues to expire.
+ * Returns the placement of a timeline that takes the archive over and replaces all existing
+ * timelines. `own` is an earlier timeline of the same ensemble. Of the replaced timelines, only
+ * `own` and its predecessors are still deleted when they expire.
  */
 export function placeInstead(
   catalog: Catalog,
@@ -202,7 +215,7 @@ export function placeInstead(
 
 /**
  * Returns the owner record for an existing timeline that this archiver continues. The timeline may
- * not have had one before.
+ * not have had an owner record before.
  */
 export function adopted(
   timeline: Timeline,
@@ -217,7 +230,7 @@ export function adopted(
 
 /**
  * Whether the archiver must stop writing this timeline, because a user has taken the archive over
- * or another archiver has begun a later one.
+ * or another archiver has begun a later timeline.
  */
 export function mustLeave({ timelines }: Catalog, name: string, claimant: Claimant): boolean {
   if (replacementOf(timelines, name) !== undefined) return true
@@ -228,7 +241,10 @@ export function mustLeave({ timelines }: Catalog, name: string, claimant: Claima
 
 export interface Fork {
   readonly message: string
-  /** False if the other lines predate owner records, in which case they may have ended long ago. */
+  /**
+   * False if the other timelines were written before owner records existed. Their ensembles may
+   * then have stopped long ago.
+   */
   readonly isContested: boolean
 }
 

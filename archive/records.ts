@@ -6,8 +6,8 @@ import type { Copy, Header, Mark, OwnerRecord, Segment } from './names.ts'
 import { timeText } from './target.ts'
 
 /**
- * The format version. It rises only if older readers would misread an object, and they ignore
- * unknown fields.
+ * The format version. It is raised only if older readers would misread an object. New fields don't
+ * need that, because readers ignore unknown fields.
  */
 const FORMAT = 1
 
@@ -37,13 +37,13 @@ export interface HeaderFields {
   /** The ensemble's quorum addresses. */
   readonly members?: string | undefined
   /**
-   * The archiver's interval, from which another archiver can tell how long a silence means that it
-   * has stopped.
+   * The archiver's upload interval. Another archiver uses it to decide after how long a silence
+   * this archiver must have stopped.
    */
   readonly intervalMs?: number | undefined
   /**
-   * The retention that its archiver has promised. The archivers of later timelines must honour it
-   * too.
+   * The retention that this timeline's archiver has promised. The archivers of later timelines must
+   * honour it too.
    */
   readonly retentionMs?: number | undefined
   /**
@@ -51,9 +51,12 @@ export interface HeaderFields {
    * removes the proposal.
    */
   readonly proposedRetentionMs?: number | undefined
-  /** The time of its oldest copy when `retentionMs` was set. If it is absent, `began` applies. */
+  /**
+   * The time of the timeline's oldest copy at the moment when `retentionMs` was set. If this field
+   * is absent, `began` is used instead.
+   */
   readonly keptFrom?: string | undefined
-  /** `Descent` explains this field and the next two. */
+  /** `generation`, `history` and `follows` are explained at the type `Descent`. */
   readonly generation?: number | undefined
   readonly history?: string | undefined
   readonly follows?: Readonly<Record<string, string>> | undefined
@@ -74,13 +77,16 @@ export interface CopyFields {
 
 export interface SegmentFields {
   readonly transactions: number
-  /** The checksum of the transaction log after this record. */
+  /** The checksum of the transaction log that follows this record in the segment. */
   readonly sha256: string
-  /** The checksum of the transaction `after`. It is absent if the segment follows a full copy. */
+  /**
+   * The checksum of the transaction just before the segment (`after`). It is absent if the segment
+   * follows a full copy.
+   */
   readonly afterSha256?: string | undefined
   /**
-   * The checksum of only the header of that transaction, which Apache never rewrites. Absent before
-   * version 0.3.0.
+   * The checksum of only the header of the transaction before the segment. Apache may encode a
+   * transaction's body differently later, but never its header. Absent before version 0.3.0.
    */
   readonly afterHeaderSha256?: string | undefined
 }
@@ -116,8 +122,8 @@ export function encodeRecord<T extends Recorded>(
   fields: FieldsOf[T['kind']],
 ): Uint8Array {
   const identity = { format: FORMAT, ...identityOf(named) }
-  // The identity comes last too, because fields copied from another record still carry that
-  // record's identity.
+  // Spread the identity again at the end, because `fields` may be copied from another record and
+  // still carry that record's identity.
   return utf8Bytes(`${JSON.stringify({ ...identity, ...fields, ...identity })}\n`)
 }
 

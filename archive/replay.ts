@@ -16,7 +16,7 @@ export function newDatabase(): Database {
   return new Database({ extendedTypes: true, emulate353: false, digestEnabled: true, hashSeed: 1 })
 }
 
-/** Reads an uncompressed snapshot, and checks its seals. The caller sets `lastZxid`. */
+/** Reads an uncompressed snapshot, and verifies its checksums. The caller sets `lastZxid`. */
 export async function loadSnapshot(
   source: ByteSource,
   scope: Scope,
@@ -114,8 +114,8 @@ export class Replay {
   }
 
   /**
-   * Fails if no transaction has the target's zxid, which must then be a typo or belong to another
-   * ensemble.
+   * Fails if no transaction has the target's zxid. That zxid must then be a typo or belong to
+   * another ensemble.
    */
   checkTarget(): void {
     const target = this.#target

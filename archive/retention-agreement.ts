@@ -1,7 +1,8 @@
 /**
  * Decides which retention applies if the archivers of one ensemble have different settings
- * (archive.md "Retention"). The owner record stores the agreed value. An archiver may raise it at
- * once, but it can only propose a shorter one.
+ * (archive.md "Retention"). The owner record stores the agreed value. An archiver may lengthen the
+ * retention at once. A shorter retention is only proposed at first, so that another archiver can
+ * object.
  */
 
 import { shownDuration } from '../lib/base/amounts.ts'
@@ -10,7 +11,7 @@ import type { HeaderFields } from './records.ts'
 import { oldestCopyMs } from './retention.ts'
 import { timeText } from './target.ts'
 
-/** The fields of an owner record on retention. */
+/** The fields of an owner record that concern retention. */
 export interface RetentionTerms {
   readonly retentionMs: number
   readonly keptFrom: string | undefined
@@ -18,8 +19,9 @@ export interface RetentionTerms {
 }
 
 /**
- * How many checks a proposal must survive. Another archiver removes it at its next check, but a
- * full copy may delay that.
+ * For how many checks a proposal for a shorter retention must remain in the owner record before it
+ * takes effect. An archiver that objects removes the proposal at its next check, but a full copy
+ * may delay that check.
  */
 const PROPOSAL_CHECKS = 5
 
@@ -40,8 +42,9 @@ export function hasTerms(record: HeaderFields | undefined, terms: RetentionTerms
 }
 
 /**
- * One archiver's part in the agreement. It proposes a shorter retention only once, so that nothing
- * is deleted merely because the other archiver is down later.
+ * One archiver's part in agreeing on the retention. It proposes a shorter retention only once. If
+ * it proposed again after an objection, backups would be deleted as soon as the objecting archiver
+ * happened to be down.
  */
 export class RetentionAgreement {
   readonly #wantedMs: number
@@ -72,7 +75,10 @@ export class RetentionAgreement {
       : `the retention is ${present}, which another archiver has set. For ${wanted}, stop that one and restart this one`
   }
 
-  /** What the owner record should say now. `nowMs` is by the monotonic clock. */
+  /**
+   * Returns the retention terms that the owner record should have now. `nowMs` comes from the
+   * monotonic clock.
+   */
   update(
     record: HeaderFields | undefined,
     timeline: Timeline | undefined,
@@ -80,8 +86,8 @@ export class RetentionAgreement {
   ): RetentionTerms {
     const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
-    // A full store rejects the write of the proposal. The delay runs even so, because otherwise a
-    // user could never free space in a full store by shortening the retention.
+    // A full store rejects the write of the proposal. The waiting time counts anyway, because
+    // otherwise a user could never free space in a full store by shortening the retention.
     const proposedMs = this.#hasWritten ? foundMs && Math.max(foundMs, wantedMs) : wantedMs
     const proposedRetentionMs = retentionMs > wantedMs ? proposedMs : undefined
     const passedMs = Math.min(nowMs - (this.#checkedMs ?? nowMs), this.#checkMs)

@@ -9,7 +9,9 @@ import { type Copy, keyOf, type Named, snapshotOfCopy } from './names.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
-/** The copy with which a timeline begins after the deletion. */
+/**
+ * The full copy that will be the oldest one of its timeline once the expired objects are deleted.
+ */
 export interface Base {
   readonly timeline: Timeline
   readonly window: Window
@@ -28,12 +30,16 @@ export interface Expiry {
 /** Returns when the retention window of a timeline begins. */
 type Since = (timeline: Timeline) => number
 
-/** The retention to assume for old archivers that didn't record theirs. It was their default. */
+/**
+ * The retention to assume for old archivers that didn't record theirs. This value was their
+ * default.
+ */
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * Returns the longest retention promised for this timeline, by its own history or by a successor
- * other than `own`. Only the last timeline of a history records a change of its retention.
+ * Returns the longest retention that was promised for this timeline, either by its own history or
+ * by a succeeding history other than `own`. Each history's promise is read from its last timeline,
+ * because only that one records changes of the retention.
  */
 export function promisedMs(
   { timelines }: Catalog,
@@ -52,8 +58,9 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
 }
 
 /**
- * Returns a message if the beginning of a head's retention window is missing. Retention always
- * leaves a copy from before the window, so something else has deleted it.
+ * Returns a message if the oldest backups of the newest timeline (`head`) are missing although they
+ * haven't expired. Pruning always leaves one copy from before the retention window, so if there is
+ * none, something else has deleted it.
  */
 export function lostBeginning(
   head: Timeline,
@@ -71,8 +78,8 @@ export function lostBeginning(
 }
 
 /**
- * The order of deletion. If it is interrupted, no copy is left without its segments, and no object
- * without its owner record.
+ * The order in which the kinds of objects are deleted. With this order, an interrupted deletion
+ * never leaves a copy without its segments, or an object without its owner record.
  */
 const ROUNDS: readonly (readonly Named['kind'][])[] = [
   ['copy'],
@@ -83,8 +90,8 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
 
 /**
  * Returns what the archiver of `own` may delete, so that every moment of each window stays
- * restorable. `isSound` is false for a copy whose chain is known to be damaged. Throws
- * InvariantError if its own result would harm a window.
+ * restorable. `isSound` is false for a copy whose chain is known to be damaged. As a safeguard, it
+ * throws InvariantError if deleting the result would make such a moment unrestorable.
  */
 export function expiryOf(
   catalog: Catalog,
@@ -122,7 +129,7 @@ export function expiryOf(
   return expiry
 }
 
-/** When the timeline of the copy began at the latest, by the store's clock. */
+/** Returns the latest time at which the copy's timeline can have begun, by the store's clock. */
 function beganMs(catalog: Catalog, copy: Copy): number {
   const header = { kind: 'header', timeline: copy.timeline } as const
   return Math.min(writtenMs(catalog, header), writtenMs(catalog, copy))
@@ -143,8 +150,8 @@ function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
 }
 
 /**
- * Returns the last sound copy that is older than the window, both by its name and by the store's
- * clock.
+ * Returns the last undamaged copy that is older than the retention window, according to both the
+ * time in its name and the store's clock.
  */
 function baseOf(
   catalog: Catalog,

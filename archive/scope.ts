@@ -7,7 +7,7 @@ import type { Txn } from '../lib/wire/records/txn.ts'
 import { databaseTarget, type TreeTarget } from '../node/storage/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
-/** A znode alone, with its children, or with all that is below it. */
+/** How much to keep at a path: only the znode, the znode and its children, or its whole subtree. */
 export type Depth = 'znode' | 'children' | 'subtree'
 
 const CHECKED_EVERY_BYTES: number = 1 << 20
@@ -22,8 +22,9 @@ const CREATES: ReadonlySet<number> = new Set([
 ])
 
 /**
- * The part of a tree to keep: the chosen znodes, their parents, and all quotas. These have their
- * true data, ACLs and sequence counters. Their numbers of children count only what the scope holds.
+ * The part of a tree to keep: the chosen znodes, their parents, and all quotas. The kept znodes
+ * have their correct data, ACLs and sequence counters. Their `numChildren` counts only the children
+ * that are in the scope.
  */
 export class Scope {
   /** True if the scope is the whole tree. Only then can it be compared with the leader's digest. */
@@ -63,7 +64,8 @@ export class Scope {
       this.#uncheckedBytes += RECORD_BYTES
       if (!('znode' in body)) return
       this.#uncheckedBytes += body.znode.dataLength
-      // The first parts of a failed multi have no error, and no znode either.
+      // Check `node` too, because in a failed multi, the operations before the failing one have no
+      // error but create no znode.
       if (this.isWhole || err !== ErrorCode.ok || node < 0 || !CREATES.has(body.type)) return
       // Drop a new znode that is outside the scope. Its creation has already updated the parent's
       // counters.

@@ -8,7 +8,7 @@ export interface Listed {
   readonly bytes: number
   /**
    * When the object was written, by the store's clock. Copying the archive with another tool may
-   * reset it.
+   * reset this time.
    */
   readonly writtenMs: number
   /**

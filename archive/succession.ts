@@ -4,12 +4,16 @@
 
 export interface Evidence {
   /**
-   * What connects the ensemble to the parent. `identity`: it has the same ensemble id. `witness`:
-   * its oldest znode was created in the parent's line. `no-data`: neither, but that line has no
-   * data to lose. `none`: the line has data that this ensemble lacks.
+   * The evidence that the ensemble descends from the parent timeline. With `identity`, it has the
+   * same ensemble id. With `witness`, its oldest znode was created in the parent or one of its
+   * predecessors. With `no-data`, there is no such evidence, but those timelines hold no data that
+   * could be lost. With `none`, they hold data that this ensemble lacks.
    */
   readonly descent: 'identity' | 'witness' | 'no-data' | 'none'
-  /** Judging by its id or its epoch, this ensemble wrote the parent and wasn't restored since. */
+  /**
+   * True if, judging by its id or its epoch, this ensemble wrote the parent timeline and hasn't
+   * been restored since.
+   */
   readonly seemsWriter: boolean
   /** True if this ensemble shares no address with the parent's ensemble. */
   readonly isElsewhere: boolean
@@ -43,7 +47,8 @@ export function successionOf(evidence: Evidence): Succession {
   const mayBeClone = isAlike && evidence.isElsewhere && !hasSeenEnd
   const isGap = isAlike && !mayBeClone && evidence.hasAllTransactions
   if (descent === 'identity' && isGap) {
-    // A second archiver of this ensemble has just begun the parent. The next attempt joins it.
+    // If the parent is new, a second archiver of this ensemble has just begun it. Report a
+    // collision, so that the next attempt continues that timeline.
     return evidence.isParentNew ? { kind: 'collision' } : { kind: 'follows', isGap }
   }
   if (hasSeenEnd) return { kind: 'follows', isGap }

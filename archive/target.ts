@@ -17,8 +17,8 @@ export type Target =
       readonly kind: 'zxid' | 'before'
       readonly zxid: Zxid
       /**
-       * The history in which a reader saw the zxid. The same zxid can occur again after a disk
-       * was reverted.
+       * The history in which a reader saw the zxid. The same zxid can occur again after a disk was
+       * reverted to an earlier state.
        */
       readonly history?: string | undefined
     }

@@ -90,7 +90,8 @@ function localMsOf(parts: Parts): number | undefined {
   const date = `${year}-${two(MONTHS.indexOf(month) + 1 || month)}-${two(day)}`
   const hours = half === undefined ? hour : (Number(hour) % 12) + (half === 'PM' ? 12 : 0)
   const timeMs = Date.parse(`${date}T${two(hours)}:${minute}:${second}Z`)
-  // `Date.parse` turns the 30th of February into a day of March.
+  // Reject dates that don't exist. `Date.parse` would turn the 30th of February into a day in
+  // March.
   if (Number.isNaN(timeMs) || !new Date(date).toISOString().startsWith(date)) return undefined
   return timeMs + Number(fraction.padEnd(3, '0').slice(0, 3))
 }

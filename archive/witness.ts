@@ -1,6 +1,7 @@
 /**
- * A znode keeps the zxid and the millisecond of its creation through every restore and recovery,
- * even on Apache. So the oldest znode of a tree shows from which history the tree descends.
+ * Finds the "witness" of a tree: the transaction that wrote its oldest znode. A znode keeps the
+ * zxid and the millisecond of its creation through every restore and recovery, even on Apache
+ * ZooKeeper. So the witness shows which history the tree descends from.
  */
 import { type Zxid, zxid } from '../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../lib/wire/paths.ts'
@@ -33,10 +34,14 @@ export function witnessOf({ tree }: Database): Witness | undefined {
   return oldest
 }
 
-/** How many children of the root were ever deleted. A tree that was emptied still shows that. */
+/**
+ * Returns how many children of the root were ever deleted. This number survives even if the tree
+ * was emptied.
+ */
 export function topDeletions({ tree }: Database): number {
   const { cversion, numChildren } = tree.stat(tree.find('/'))
-  // The version counts creations and deletions. With only /zookeeper, it begins at -1.
+  // `cversion` counts both creations and deletions. In a new tree, whose only child is /zookeeper,
+  // it is -1.
   return (cversion - numChildren + 2) / 2
 }
 
@@ -47,7 +52,7 @@ export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void
     acls: () => {},
     end: () => {},
     node: reader => {
-      // Path, value and ACL.
+      // Skip the path, the data and the ACL.
       reader.range()
       reader.range()
       reader.long()

@@ -36,7 +36,7 @@ export interface Candidate extends EnsembleIdentity {
   /** The name of the new timeline. */
   readonly name: string
   readonly tree: ReceivedTree
-  /** The timeline whose end the leader has contradicted. */
+  /** The timeline that the leader has contradicted by having different transactions at its end. */
   readonly contradicts: string | undefined
   /** True if the archive had no timeline of this ensemble when the archiver asked for the tree. */
   readonly foundNone: boolean
@@ -49,13 +49,15 @@ export interface NotAdmitted {
    * Why the ensemble was refused. Undefined if another archiver merely began at the same moment.
    */
   readonly refusal: string | undefined
-  /** True if the answer can change only with another ensemble or another owner record. */
+  /**
+   * True if asking again is pointless until the ensemble is replaced or an owner record changes.
+   */
   readonly isPermanent: boolean
 }
 
 export interface Admitted {
   readonly placement: TimelinePlacement
-  /** What the decision is based on. */
+  /** The catalog on which the decision is based. */
   readonly catalog: Catalog
 }
 
@@ -69,13 +71,14 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /**
- * The longest time for which another archiver is watched. If its interval is longer, timestamps
- * must show the rest of its silence.
+ * The longest time for which this archiver waits to see whether another archiver still writes. If
+ * the other's interval needs a longer silence, the time of its last write must show that it was
+ * already silent for the rest.
  */
 const WATCHED_MAX_MS = 20_000
 /**
- * A copy with more znodes is assumed to hold data, which avoids loading it in addition to the
- * leader's tree.
+ * A full copy with more znodes than this is assumed to hold user data. That avoids loading a large
+ * copy into memory in addition to the leader's tree.
  */
 const EMPTY_ZNODES_MAX = 10_000
 
@@ -102,8 +105,8 @@ export async function admit(
 }
 
 /**
- * Finds the last timeline that the candidate's ensemble wrote. Apache's ensembles have no identity,
- * so their tree must confirm the match.
+ * Finds the last timeline that the candidate's ensemble wrote. An Apache ZooKeeper ensemble has no
+ * ensemble id, so the oldest znode of its tree must be found in the timeline instead.
  */
 async function lastWrittenBy(
   store: Store,
@@ -140,7 +143,8 @@ async function admitAfter(
       return COLLISION
     case 'follows-if-silent':
       if (await areSilent(options, catalog, [parent])) break
-      // A clone that kept asking would get in at the next restart of that archiver.
+      // Refuse a possible clone permanently. If it kept asking, it would be admitted as soon as the
+      // other archiver restarts and is silent for a moment.
       return refused('whose archiver still writes', succession.mayBeClone)
     case 'follows':
       break
@@ -175,8 +179,8 @@ async function evidenceOf(
 }
 
 /**
- * Whether the archivers of these timelines have stopped writing. An archiver with a leader writes
- * at least every second interval.
+ * Whether the archivers of these timelines have stopped writing. An archiver that is connected to a
+ * leader writes at least once in every two intervals.
  */
 async function areSilent(
   { store, intervalMs }: Options,
@@ -206,8 +210,8 @@ async function holdsWitness(
 }
 
 /**
- * Whether the window contains the witness. Reads the segment with its transaction, or else the
- * first readable copy after it.
+ * Whether the window contains the witness, which is the transaction that wrote the tree's oldest
+ * znode. Reads the segment with that transaction, or else the first readable copy after it.
  */
 async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
   const at = witness.zxid
@@ -230,9 +234,10 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
 }
 
 /**
- * Whether the line holds data that a candidate without a witness lacks. A candidate that was
- * restored from a tree without persistent znodes has no witness, but it still shows the deletions
- * that emptied that tree.
+ * Whether the timelines in `line` hold data that the candidate lacks. This is asked if the
+ * candidate has no witness, that is, no persistent znode that shows where its tree comes from. Such
+ * a candidate may still have been restored from a tree that had been emptied. Its root then shows
+ * the deletions that emptied that tree.
  */
 async function lacksData(
   store: Store,
@@ -256,9 +261,10 @@ async function lacksData(
 }
 
 /**
- * Writes the owner record. Returns false if another one has appeared since `catalog`. If two
- * archivers claim at once, at least one sees the other's record. So no conditional write is needed,
- * which some stores would ignore.
+ * Writes the owner record for a new timeline. Returns false if another owner record has appeared
+ * since `catalog` was read. Each archiver writes its record before it lists the others, so if two
+ * claim the archive at once, at least one sees the other's record. This needs no conditional write,
+ * whose condition some stores would ignore.
  */
 export async function claim(
   store: Store,

@@ -115,14 +115,16 @@ export async function replayChain(
 }
 
 /**
- * Verifies a chain by restoring it up to the next copy, whose tree it must match, or else to the
- * end of the window. Rejects with ArchiveError.
+ * Verifies a chain by restoring it. If there is a later full copy, the chain is restored up to that
+ * copy and must give the same tree. Otherwise it is restored to the end of the window. Rejects with
+ * ArchiveError.
  */
 export async function verifyChain(store: Store, window: Window, copy: Copy): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
   const target: Target = next === undefined ? NEWEST : { kind: 'zxid', zxid: next.zxid }
   const { database } = await replayChain(store, chainFrom(window, copy), target)
-  // Ignore a damaged manifest of the next copy, which counts against that copy's own chain.
+  // Ignore a damaged manifest of the next copy. That damage belongs to the next copy's chain, and
+  // not to this one.
   const manifest = next && (await readManifest(store, next).catch(unlessDamage))
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
@@ -134,8 +136,8 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
 const STEP_BACK_TOLERATED_MS = 5000
 
 /**
- * Detects a transaction with a time in the future, which would stop every replay long before the
- * requested moment.
+ * Detects that the replay has stopped at a transaction whose time is far ahead of later ones.
+ * Because of such a wrong time, every replay would stop long before the requested moment.
  */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
@@ -193,8 +195,8 @@ export class ArchiveHistory implements History {
       } catch (error) {
         if (!isDamage(error)) throw error
         first ??= error
-        // Falling back to an older chain helps only if the copy is damaged, because it uses the
-        // same segments.
+        // An older chain uses the same segments, so falling back to it helps only if the damage is
+        // in the full copy.
         const { object } = error
         if (![chain.copy, snapshotOfCopy(chain.copy)].some(each => object?.endsWith(keyOf(each))))
           break
@@ -203,7 +205,7 @@ export class ArchiveHistory implements History {
     throw first
   }
 
-  /** Reads the line of timelines that ends with the newest state. */
+  /** Reads the transactions of the newest timeline and of its predecessors. */
   async read(reader: HistoryReader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
     const line = timelinesInLine(
@@ -221,8 +223,8 @@ export class ArchiveHistory implements History {
   }
 
   /**
-   * Reads each transaction only once. The windows of one history overlap if two archivers have each
-   * begun a timeline.
+   * Reads the windows of one history, and passes on each transaction only once. The windows can
+   * overlap if two archivers have each begun a timeline.
    */
   async #readOnce(
     windows: readonly Window[],

@@ -48,7 +48,8 @@ export class Archiver {
       }
       lastLogged = reason
     }, 1000)
-    // A copy or a verification in progress is abandoned: the next start repeats it.
+    // Don't wait for the maintenance at shutdown. A full copy or a verification that is in progress
+    // is abandoned, and repeated after the next start.
     void this.#maintenance.run(signal)
     await this.#recorder.run(signal)
     clearInterval(alarm)
@@ -97,7 +98,8 @@ export class Archiver {
   #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
     const sinceMs = Date.now() - this.#options.retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
-    // While checks fail, the store may have later copies than these.
+    // While the store can't be checked, this list of copies may be outdated, so promise nothing
+    // before the start of the retention window.
     return failure?.reason === 'StoreFails' ? Math.max(fromMs, sinceMs) : fromMs
   }
 
@@ -121,8 +123,8 @@ export class Archiver {
     if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
     if (failure !== undefined) return failure
     if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
-    // Report lost backups only until the next full copy. An alert that lasted for the whole
-    // retention would hide the next fault.
+    // Report lost backups only until the next full copy. If the alert stayed on for the whole
+    // retention period, it would hide the next fault.
     const damage = findings?.olderDamage ?? (findings?.soundMs.length === 1 ? loss : undefined)
     if (damage !== undefined) {
       const message = `${damage}; the newest full copy and what follows it are sound`

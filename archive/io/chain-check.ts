@@ -8,16 +8,24 @@ import { keyOf, type Named, snapshotOfCopy } from '../names.ts'
 import { fullObjectName, type Store } from '../store.ts'
 import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
 
-/** A check reads at most this many new segments. The default interval gives 12 in a minute. */
+/**
+ * A check reads at most this many new segments. With the default interval, the archiver writes 12
+ * segments per minute.
+ */
 const SEGMENTS_READ_MAX = 64
-/** Larger snapshots are read only if their size or time in the store has changed. */
+/**
+ * A snapshot larger than this is read again only if its size or its time in the store has changed.
+ */
 const SNAPSHOT_READ_MAX_BYTES: number = 16 << 20
 
 export function chainObjects({ copy, segments }: Chain): readonly Named[] {
   return [copy, snapshotOfCopy(copy), ...segments]
 }
 
-/** Returns the fault of an object that the listing alone reveals, if any. */
+/**
+ * Returns an error if the store's listing already shows that an object is missing, empty or in cold
+ * storage.
+ */
 export function listedFault({ listed, location }: Catalog, named: Named): ArchiveError | undefined {
   const key = keyOf(named)
   const found = listed.get(key)

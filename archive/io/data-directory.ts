@@ -29,8 +29,8 @@ interface Options {
 
 const DATA = 'version-2'
 /**
- * The files contain all data and password hashes, so other users get no access. The group does,
- * because it owns the volume in a pod.
+ * The files contain all data and password hashes, so other users get no access. The group does get
+ * access, because in a pod the volume belongs to the group.
  */
 const FILE_MODE = 0o660
 const FOLDER_MODE = 0o770
@@ -44,16 +44,16 @@ export async function hasData(dataDir: string): Promise<boolean> {
 }
 
 /**
- * Whether a folder is inside a data directory. A member wouldn't find data that was restored there,
- * and would start empty.
+ * Whether the folder is the `version-2` folder of a data directory. A member wouldn't find data
+ * that was restored there, and would start empty.
  */
 export function isInsideDataDir(folder: string): boolean {
   return basename(resolve(folder)) === DATA
 }
 
 /**
- * Returns the restore that the directory's current data came from, if any. The record alone is no
- * proof, because it remains when `version-2` is moved away.
+ * Returns the restore that the directory's current data came from, if any. The file that records a
+ * restore isn't proof enough, because it remains when `version-2` is moved away.
  */
 export async function earlierRestore(dataDir: string): Promise<Restored | undefined> {
   const restored = await readFile(join(dataDir, RESTORED_FROM_FILE), 'utf8')
@@ -66,8 +66,8 @@ export async function earlierRestore(dataDir: string): Promise<Restored | undefi
 
 /**
  * Writes the state into a directory, which must hold no data yet. `version-2` is created
- * atomically. The state gets a zxid in an unused epoch, because members refuse clients that have
- * seen a later one.
+ * atomically. The state gets a zxid in a new, higher epoch. Otherwise the members would refuse
+ * clients that have seen a later zxid in the original ensemble.
  */
 export async function writeDataDirectory(
   dataDir: string,
@@ -94,8 +94,8 @@ export async function writeDataDirectory(
   for (const clientId of closed)
     database.apply({ clientId, cxid: 0, zxid, timeMs, body, digest: null })
   database.lastZxid = zxid
-  // Clear the configuration. Apache serves the stored server lines, and Curator would follow them
-  // to the original ensemble.
+  // Clear the configuration. Apache ZooKeeper would serve the stored `server.N` lines, and Curator
+  // clients would then connect to the original ensemble.
   tree.setConfig(new Uint8Array(0), 0n, 0)
 
   const unfinished = join(dataDir, `${DATA}.unfinished`)

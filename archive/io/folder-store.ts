@@ -26,15 +26,16 @@ export class FolderStore implements Store {
       for (let attempt = 1; ; attempt++) {
         const found = await this.#listOnce(prefix, after)
         const objects = found.filter(each => each !== undefined)
-        // List again if a file has vanished. It may be a mark whose replacement this listing
-        // missed.
+        // List again if a file has vanished. The file may be a mark that was just replaced by a
+        // newer one, which this listing has missed.
         if (objects.length === found.length || attempt === LISTINGS_MAX) return objects
       }
     })
   }
 
   async #listOnce(prefix: string, after: string): Promise<readonly (Listed | undefined)[]> {
-    // A volume that is not mounted must not look like an empty archive.
+    // Fail if the folder is missing, so that a volume that isn't mounted doesn't look like an empty
+    // archive.
     await stat(this.location)
     const how = { recursive: true, withFileTypes: true } as const
     const entries = await readdir(this.#path(prefix), how).catch(unlessMissing)

@@ -17,10 +17,10 @@ import { ChainCheck, chainObjects, listedFault } from './chain-check.ts'
 import { ownersVersion } from './read-catalog.ts'
 
 export interface HealthFindings {
-  /** The times of the copies after all known damage. */
+  /** The times of the full copies that come after all known damage. */
   readonly soundMs: readonly number[]
   readonly newest: Copy
-  /** When the newest chain was last restored. */
+  /** When the newest chain was last verified by a test restore. */
   readonly verifiedMs: number
   /**
    * What is wrong with the chain before the newest one. It is reported until the next full copy.
@@ -29,8 +29,8 @@ export interface HealthFindings {
 }
 
 /**
- * How long a verification stays valid. Objects can become corrupt without any change in the
- * listing.
+ * How long a verification stays valid. It must be repeated, because objects can become corrupt
+ * without any change in the store's listing.
  */
 const VERIFIED_FOR_MS = 86_400_000
 
@@ -119,11 +119,12 @@ export class Health {
     const [newest = window.copies[0], ...older] = window.copies.toReversed()
     await verifyChain(this.#store, window, newest)
     let olderDamage = older.length === 0 ? holes.at(-1) : undefined
-    // A second archiver may have added copies since the last verification.
+    // Verify all chains back to the one that was verified last, because a second archiver may have
+    // added several copies since then.
     const count = older.findIndex(each => keyOf(each) === this.#verified) + 1
     for (const copy of older.slice(0, Math.max(1, count))) {
-      // Skip chains that a lifecycle rule has moved to cold storage. Another full copy wouldn't fix
-      // that.
+      // Skip chains that a lifecycle rule has moved to cold storage. They don't count as damaged,
+      // because taking another full copy wouldn't change anything.
       if (isCold(catalog, window, copy)) continue
       await verifyChain(this.#store, window, copy).catch((error: unknown) => {
         if (!isDamage(error)) throw error

@@ -14,8 +14,8 @@ export interface EnsembleAccess {
   readonly addresses: () => readonly HostPort[]
   readonly security: LinkSecurity
   /**
-   * How long the leader may be silent before the link is closed: `syncLimit` ticks. A leader pings
-   * every half tick.
+   * How long the leader may be silent before the link is closed: this is `syncLimit` ticks. A
+   * leader pings every half tick.
    */
   readonly silentMs: number
 }
@@ -42,7 +42,7 @@ export function newServerId(): bigint {
 /** The size limit of a field, which is larger than any realistic jute.maxbuffer. */
 const FIELD_MAX_BYTES: number = 256 << 20
 
-/** A connection to one quorum port. Only the member that leads accepts it and answers. */
+/** A connection to one quorum port. Only the leader accepts such a connection and answers. */
 export class Link {
   readonly address: HostPort
   readonly follower: ArchiveFollower
@@ -102,19 +102,21 @@ export class Link {
 }
 
 /**
- * The pause between attempts. The archiver must reconnect soon after an election, because Apache's
- * leader keeps only its last 500 transactions in memory.
+ * The pause between attempts. The archiver must reconnect soon after an election. Apache's leader
+ * keeps only its last 500 transactions in memory, so a late archiver could no longer get the ones
+ * it has missed.
  */
 const REDIAL_MS = 200
 /**
- * After this many rounds, the archiver dials ten times less often, because a leader that refuses it
- * logs every attempt.
+ * After this many rounds, the archiver dials ten times less often, because a leader that refuses
+ * the archiver logs every attempt.
  */
 const QUICK_ROUNDS = 50
 
 /**
- * Dials all addresses again and again, until one member answers as the leader. `onFailure` gets
- * the newest reason of each address. Resolves with undefined when `signal` is aborted.
+ * Dials all addresses again and again, until one member answers as the leader. `onFailure` is told
+ * why the last attempt at each address has failed. Resolves with undefined when `signal` is
+ * aborted.
  */
 export function findLeader(
   ensemble: EnsembleAccess,

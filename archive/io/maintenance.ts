@@ -54,7 +54,10 @@ export interface MaintenanceReport {
 interface TimelineState {
   readonly writer: TimelineWriter
   readonly health: Health
-  /** The schedule counts from this time. Undefined until the first check. */
+  /**
+   * The time of the last full copy, from which the schedule counts. Undefined until the first
+   * check.
+   */
   copiedMs?: number | undefined
   /** Why the last check failed, or undefined if it passed. */
   checkFailure?: Failure | undefined
@@ -66,7 +69,10 @@ interface TimelineState {
 
 const POLL_MS = 250
 const REQUESTS_MAX = 100
-/** The budget for listing the whole archive, in requests per check. */
+/**
+ * Limits how often the whole archive is listed: on average, listing may take this many requests per
+ * check interval.
+ */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
 
@@ -137,7 +143,8 @@ export class Maintenance {
     if (!this.#recorder.canCopy || performance.now() < this.#notBeforeMs.copy) return false
     if (checkFailure?.reason === 'VerificationFailed') return true
     if (copiedMs === undefined) return false
-    // Detect a last copy that was dated by a clock that was ahead.
+    // If the last copy is dated in the future, a clock was ahead. Take a new copy instead of
+    // waiting for that date.
     const isInFuture = copiedMs > Date.now() + CLOCK_SKEW_MS
     const isAsked = [...this.#requests.values()].includes(null)
     return isAsked || isInFuture || Date.now() >= this.#options.schedule(copiedMs)
@@ -147,8 +154,8 @@ export class Maintenance {
     const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
       const status = await this.#storeCopy(state)
-      // Write the records again, so that a lifecycle rule doesn't expire them while the timeline
-      // still grows.
+      // Have the header and the owner record written again, so that a lifecycle rule of the store
+      // doesn't delete them as old while the timeline is still in use.
       Object.assign(state, { copyFailure: undefined, hasRecords: false })
       this.#pruner.retry()
       this.#notBeforeMs.listing = 0

@@ -27,13 +27,16 @@ import type { EnsembleAccess } from './leader-link.ts'
 
 export interface MemberAccess extends EnsembleAccess {
   /**
-   * Adds the server lines that a leader has sent, because a reconfiguration may replace all
-   * members.
+   * Adds the addresses from the `server.N` lines that a leader has sent. This is needed because a
+   * reconfig may replace all members.
    */
   readonly learn: (text: string) => void
 }
 
-/** `syncLimit` ticks of the usual configuration. */
+/**
+ * How long the leader may be silent if no zoo.cfg is given. This is `syncLimit` ticks in the usual
+ * configuration.
+ */
 const SILENT_MS = 10_000
 
 function addressesIn(text: string): readonly HostPort[] {
@@ -53,7 +56,8 @@ function learning(
       ...new Map([...given(), ...learned].map(each => [printHostPort(each), each])).values(),
     ],
     learn: text => {
-      // A leader often calls itself 0.0.0.0, which would be this machine.
+      // Skip wildcard addresses. A leader often lists itself as 0.0.0.0, which would connect the
+      // archiver to its own machine.
       learned = addressesIn(text).filter(({ host }) => !isAnyHost(host))
     },
   }
@@ -65,8 +69,8 @@ export function membersAt(addresses: readonly HostPort[]): MemberAccess {
 }
 
 /**
- * Creates the access to an ensemble from the zoo.cfg of any member. The server lines are read again
- * for each search of the leader. Rejects with ConfigError or ArchiveError.
+ * Creates the access to an ensemble from the zoo.cfg of any member. The `server.N` lines are read
+ * again each time the archiver looks for the leader. Rejects with ConfigError or ArchiveError.
  */
 export async function membersOf(
   zooCfg: string,
@@ -99,7 +103,7 @@ export async function membersOf(
       const read = config.jaasFile.readMembers(readConfigFile)
       if (read.login !== undefined) present = read
     } catch {
-      // The file may be in the middle of an update.
+      // Keep the previous content, because the file may be in the middle of an update.
     }
     return present
   }
@@ -110,7 +114,8 @@ export async function membersOf(
     try {
       known = addressesIn(serverLines(zooCfg))
     } catch {
-      // A member may be replacing its files.
+      // Keep the known addresses, because a member may be replacing its configuration files right
+      // now.
     }
     return known
   }
@@ -135,8 +140,9 @@ function serverLines(zooCfg: string): string {
 }
 
 /**
- * Parses a member's zoo.cfg. The archiver has no data directory with a `myid`, so it reads the file
- * as one of the members would. The client port in the file may match only one of the server lines.
+ * Parses a member's zoo.cfg. Parsing needs a `myid`, which the archiver doesn't have, so it
+ * pretends to be one of the members. It tries each id, because the client port in the file may
+ * match only one of the `server.N` lines.
  */
 function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
   const readAs = (id: string | undefined): Config => {

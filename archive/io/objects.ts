@@ -1,4 +1,7 @@
-/** Writes and reads the objects of an archive (archive.md "Objects"). All reads check them. */
+/**
+ * Writes and reads the objects of an archive (archive.md "Objects"). Every read verifies the
+ * object.
+ */
 import { createHash } from 'node:crypto'
 import { pipeline, Readable } from 'node:stream'
 import { promisify } from 'node:util'
@@ -55,8 +58,9 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
 }
 
 /**
- * Writes a header without reading it back, because a second archiver may write it too. If it is
- * lost, the next listing shows that.
+ * Writes a header or an owner record. Unlike other objects, it isn't read back, because a second
+ * archiver may overwrite it with different content. If the write is lost, the next listing reveals
+ * that.
  */
 export function writeHeader(
   store: Store,
@@ -87,8 +91,8 @@ export function packSegment(
 }
 
 /**
- * Whether a segment can follow the transaction `before`. Two archivers of one timeline may have
- * received that transaction in different encodings.
+ * Whether a segment can follow the transaction `before`. All encodings of that transaction are
+ * accepted, because two archivers of one timeline may have received it in different ones.
  */
 export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields
@@ -142,7 +146,10 @@ function summed(chunks: Chunks) {
   return { chunks: passing(), sum }
 }
 
-/** Pipes the chunks through a stream. Errors of either side reach the reader of the result. */
+/**
+ * Pipes the chunks through a stream. An error in the source or in the stream is thrown to the code
+ * that reads the result.
+ */
 function through(chunks: Chunks, transform: NodeJS.ReadWriteStream): AsyncIterable<Uint8Array> {
   const source = Readable.from(chunks, { objectMode: false })
   return pipeline(source, transform, () => undefined) as AsyncIterable<Uint8Array>
@@ -189,7 +196,8 @@ export async function readCopy(
     }
     parser.finish()
   } catch (error) {
-    // Bytes of any kind can be in the object, so any error of the parser means damage.
+    // A damaged object can make the parser fail in any way, so every error of the parser counts as
+    // damage.
     throw error instanceof ArchiveError ? error : damaged(place, `is damaged: ${messageOf(error)}`)
   }
   checkSum(place, sum.hash.digest('hex'), manifest.sha256)

@@ -33,8 +33,8 @@ export class Outbox {
   }
 
   /**
-   * Aborts if a write throws an error that isn't the store's, such as a failed assertion. Repeating
-   * wouldn't help, and later writes depend on that one, so nothing more is written.
+   * Aborts if a write throws an error that isn't the store's, such as a failed assertion. A retry
+   * wouldn't help, and later writes depend on the failed one, so nothing more is written.
    */
   get fault(): AbortSignal {
     return this.#fault.signal
@@ -44,7 +44,7 @@ export class Outbox {
     return this.#count === 0
   }
 
-  /** Resolves when all present writes are done. */
+  /** Resolves when all writes that are queued now have finished. */
   drained(): Promise<void> {
     return this.#last
   }

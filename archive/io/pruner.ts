@@ -21,8 +21,8 @@ export interface PrunerOptions {
 }
 
 /**
- * The retention of the archiver's own ensemble. Other histories keep their own retention if it is
- * longer.
+ * The retention of the archiver's own ensemble. Timelines of other histories keep their own
+ * retention if that is longer.
  */
 interface OwnWindow {
   readonly history: string | undefined
@@ -30,8 +30,8 @@ interface OwnWindow {
 }
 
 /**
- * The pause after the store has refused a delete. It is long, because each attempt first restores a
- * chain.
+ * The pause after the store has refused a delete. It is long, because each attempt first verifies a
+ * chain by restoring it.
  */
 const REFUSED_PAUSE_MS = 3_600_000
 
@@ -50,7 +50,7 @@ export class Pruner {
     this.#leaderClock = leaderClock
   }
 
-  /** Why expired objects are still there. */
+  /** Why expired objects could not be deleted, or undefined if there is no problem. */
   get warning(): string | undefined {
     const [reason] = this.#failure === undefined ? this.#damaged.values() : [this.#failure]
     return reason && `expired objects stay: ${reason}`
@@ -83,13 +83,13 @@ export class Pruner {
   }
 
   /**
-   * When the retention window begins, by the earliest of the archiver's, the store's and the
-   * leader's clock.
+   * Returns when the retention window begins. It uses whichever of three clocks shows the earliest
+   * time: the archiver's, the store's or the leader's.
    */
   #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock
-    // Ignore the leader's clock after a whole window without a transaction, because the state
-    // hasn't changed in that time.
+    // Ignore the leader's clock if there has been no transaction for a whole retention period,
+    // because the state hasn't changed in that time.
     const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
     return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
   }

@@ -35,8 +35,8 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     })
     return listed
   }
-  // The records were read before the listing, so it includes the first copy of every timeline that
-  // is no longer pending.
+  // Read the owner records before listing the timelines. The listing then includes the first copy
+  // of every timeline whose record is no longer `pending`.
   const catalog = catalogOf(
     store.location,
     [...(await read(OWNERS)), ...(await read(ROOT))],

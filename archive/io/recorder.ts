@@ -1,6 +1,7 @@
 /**
- * Follows the leader, and writes what it commits into a timeline (archive.md "The archiver").
- * Members never wait for it: if the store falls behind, the recorder ends its link.
+ * Follows the leader, and writes what it commits into a timeline (archive.md "The archiver"). The
+ * members never wait for the recorder: if the store falls behind, the recorder disconnects from the
+ * leader.
  */
 import { randomInt } from 'node:crypto'
 import { Backoff } from '../../lib/base/backoff.ts'
@@ -43,14 +44,14 @@ import { TimelineWriter } from './timeline-writer.ts'
 export interface RecorderOptions extends Claimant {
   readonly store: Store
   readonly ensemble: EnsembleAccess
-  /** Gets the server lines of each leader. */
+  /** Called with the `server.N` lines of each leader. */
   readonly onMembers: (text: string) => void
   /** A transaction waits at most this long before it is sent to the store. */
   readonly intervalMs: number
   readonly retentionMs: number
   /** Time between two checks of the store. */
   readonly checkMs: number
-  /** Limit for compressed segments that wait for the store. */
+  /** The memory limit for compressed segments that are waiting to be written to the store. */
   readonly bufferBytes: number
   readonly log: Log
 }
@@ -66,7 +67,7 @@ export interface RecorderReport {
   readonly heard: Instant | undefined
   /** The store contains every transaction that had arrived by this time. */
   readonly caughtUp: Instant | undefined
-  /** Why there is no link. */
+  /** Why the recorder isn't connected to a leader. */
   readonly linkFailure: string | undefined
   /** Why this ensemble may not write to the archive. */
   readonly refusal: string | undefined
@@ -76,7 +77,10 @@ export interface RecorderReport {
  * How long the recorder keeps reading at shutdown, because the last commits may still be in flight.
  */
 const LAST_READS_MS = 200
-/** A refused archiver asks again after this many checks, even if no owner record has changed. */
+/**
+ * An archiver that was refused asks for admission again after this many check intervals, even if no
+ * owner record has changed.
+ */
 const REFUSED_CHECKS = 60
 
 export class Recorder {
@@ -91,14 +95,23 @@ export class Recorder {
   /** Delays retries after a refusal, because each attempt makes the leader send its whole tree. */
   readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
   #writer: TimelineWriter | undefined = undefined
-  /** The last writer whose timeline a leader has continued, or that was admitted. */
+  /**
+   * The last writer whose timeline is known to belong to this ensemble, because a leader has
+   * continued the timeline or because it was admitted as a new one.
+   */
   #proven: TimelineWriter | undefined = undefined
   /** The current link, once it has caught up with the leader. */
   #link: Link | undefined = undefined
   #identity: EnsembleIdentity | undefined = undefined
-  /** The end of a timeline that the leader could not continue. */
+  /**
+   * Set if the leader could not continue a timeline. It holds that timeline's writer and the
+   * reason.
+   */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
-  /** The placement of the newest timeline, if it was admitted to follow another. */
+  /**
+   * How the newest timeline relates to the others, if it was admitted as the successor of another
+   * timeline.
+   */
   #succession: TimelinePlacement | undefined = undefined
   #refusal: string | undefined = undefined
   #linkFailure: string | undefined = undefined
@@ -224,7 +237,8 @@ export class Recorder {
       if (this.#isFull || writer === undefined) return
       this.leaderClock.see(timeOf(entry))
       if (!writer.add(zxid, entry)) return
-      // When the buffer is full, keep what is in it. The next link asks for the rest.
+      // If the buffer is full, stop receiving but keep what is buffered. The next link asks the
+      // leader for the remaining transactions.
       this.#isFull = this.#outbox.bytes + writer.heldBytes > this.#options.bufferBytes
     },
     upToDate: (link, tree) => {
@@ -282,8 +296,8 @@ export class Recorder {
         this.#accept(writer)
         return result
       }
-      // If this delete fails, the leftover record is only pending, and merely delays the next
-      // attempt.
+      // A failure of this delete is harmless. The leftover owner record is marked as pending, and
+      // only delays the next attempt.
       if (result === COLLISION) {
         await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
       }
@@ -306,8 +320,8 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
-      // Give the history a unique name, because an ensemble and its clone may follow the same
-      // parent with the same identity.
+      // Give a new history a unique name. Otherwise an ensemble and its clone would get the same
+      // history, because they may have the same parent and the same ensemble id.
       history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
@@ -325,8 +339,8 @@ export class Recorder {
   }
 
   /**
-   * Waits before asking for admission again. The link stays open, because its end is the sign that
-   * another ensemble may have taken the address.
+   * Waits before asking for admission again. The link stays open meanwhile, and its end cuts the
+   * wait short, because another ensemble may then be running at the same address.
    */
   async #retryLater(link: Link, { isPermanent }: NotAdmitted): Promise<void> {
     const { store, checkMs } = this.#options
@@ -335,7 +349,8 @@ export class Recorder {
     void link.ended.then(() => ending.abort())
     const version = (): Promise<string> => store.list(OWNERS).then(ownersVersion, () => '')
     const before = await version()
-    // Two archivers that have collided must not try again together.
+    // Add a random delay, so that two archivers that have collided don't try again at the same
+    // moment.
     if (!isPermanent) await pause(this.#refusalBackoff.nextMs() + randomInt(500), signal)
     for (let left = isPermanent ? REFUSED_CHECKS : 0; left > 0; left--) {
       await pause(checkMs, signal)
@@ -347,7 +362,8 @@ export class Recorder {
   #tick(): void {
     const writer = this.#writer
     const heard = this.#heard
-    // A slow store gets fewer and larger segments, so that it can catch up.
+    // Seal no segment while the outbox is busy. A slow store then gets fewer and larger segments,
+    // so that it can catch up.
     if (this.#link === undefined || !writer || !heard || !this.#outbox.isEmpty) return
     if (writer.seal()) this.#idleTicks = 0
     else if (this.#idleTicks++ % 2 === 0) writer.mark(heard.wallMs)
@@ -372,13 +388,14 @@ export class Recorder {
     }
     const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
     await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
-    // Until its first transaction, Apache's leader labels the tree with the zxid that starts its
-    // own epoch.
+    // Until its first transaction, Apache's leader labels the tree with the first zxid of its own
+    // epoch, which belongs to no transaction. Use the zxid of the last real transaction instead.
     if (writer.reached < database.lastZxid) database.lastZxid = writer.reached
     writer.seal()
     const takenMs = Date.now()
     await until(() => writer.storedZxid >= database.lastZxid)
-    // If our clock is behind, the copy must not be dated before its own transactions.
+    // Never date the copy earlier than its own transactions, which could happen if our clock is
+    // behind.
     const writtenMs = writer.stored?.transactionMs ?? database.lastWrite().timeMs
     return { database, timeMs: Math.max(takenMs, writtenMs) }
   }

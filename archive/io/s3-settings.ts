@@ -36,8 +36,8 @@ export function configOf(env: Environment): S3ClientConfig {
     // Many stores refuse the checksums that the SDK sends by default.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    // With this header, the SDK sends large uploads through an agent that ignores our proxy and
-    // CAs.
+    // Don't send `Expect: 100-continue`. With that header, the SDK sends large uploads through an
+    // agent that ignores our proxy and CAs.
     expectContinueHeader: false,
     requestHandler: {
       connectionTimeout: CONNECT_MS,
@@ -49,8 +49,8 @@ export function configOf(env: Environment): S3ClientConfig {
 }
 
 /**
- * Reads credentials from the files of a mounted Secret. They are marked as expired, so that each
- * request reads the files again.
+ * Reads credentials from the files of a mounted Secret. The credentials are marked as already
+ * expired, so that each request reads the files again.
  */
 function keysIn(folder: string) {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()

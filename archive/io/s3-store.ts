@@ -124,7 +124,7 @@ export class S3Store implements Store {
    */
   async remove(key: string): Promise<void> {
     await this.#client.send(new DeleteObjectCommand(this.#at(key))).catch((error: Error) => {
-      // Unlike S3, some stores report a missing object.
+      // Some stores report an error for a missing object, although S3 itself doesn't.
       if (error.name !== 'NoSuchKey') throw this.#failure(key, error)
     })
   }
@@ -145,7 +145,7 @@ export class S3Store implements Store {
     if (name === 'NoSuchKey') return damaged(fullObjectName(this, key), 'is missing')
     if (name === 'InvalidObjectState') return inColdStorage(fullObjectName(this, key))
     const words = [name === 'Error' ? undefined : name, messageOf(error) || code]
-    // Errors of a proxy quote its URL, with the password.
+    // Remove credentials from URLs, because a proxy error quotes the proxy's URL with its password.
     const text = words
       .filter(Boolean)
       .join(': ')

@@ -1,4 +1,7 @@
-/** A single snapshot as the source of a restore: a file of a member or of its AdminServer. */
+/**
+ * Reads a single snapshot as the source of a restore. It can be a member's snapshot file, or a
+ * download from its AdminServer.
+ */
 
 import { messageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
@@ -13,7 +16,7 @@ import { fullObjectName, type Store } from '../store.ts'
 
 /**
  * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the snapshot
- * is incomplete without the log that follows it.
+ * is fuzzy, so that only the transaction log after it could make it consistent.
  */
 export async function readSnapshotObject(
   store: Store,
@@ -36,7 +39,8 @@ export async function readSnapshotObject(
   const { digest, lastZxid } = trailer
   const { zxid: written, timeMs } = database.lastWrite()
   const named = zxidOfName(key.slice(key.lastIndexOf('/') + 1))
-  // Older versions do not write their zxid into the file.
+  // Use the highest zxid that any source gives, because older versions do not write their last zxid
+  // into the snapshot.
   const known = [lastZxid, digest?.zxid, named].flatMap(each => each ?? [])
   database.lastZxid = known.reduce((most, each) => (each > most ? each : most), written)
   const stated = digest?.zxid === 0n ? null : (digest?.treeDigest ?? null)

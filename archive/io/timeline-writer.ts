@@ -1,4 +1,7 @@
-/** Appends to one timeline: it cuts transactions into segments, and marks idle times. */
+/**
+ * Appends to one timeline. It groups transactions into segments, and writes marks that record idle
+ * periods.
+ */
 import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { Catalog, Timeline } from '../catalog.ts'
@@ -76,7 +79,8 @@ export class TimelineWriter {
     const writer = new TimelineWriter(place, name, { zxid, last: undefined, ensemble })
     let header: HeaderFields | undefined
     let isCopied = false
-    // The outbox repeats this after a failure, so the expensive steps remember their success.
+    // The outbox runs this function again after a failure, so remember which of the expensive steps
+    // have already succeeded.
     writer.#write(0, async () => {
       header ??= await admit(writer)
       if (header === undefined) return writer.abandon()
@@ -120,7 +124,10 @@ export class TimelineWriter {
     return this.#stored?.zxid ?? NO_ZXID
   }
 
-  /** The end of what is committed and sealed. The outbox may still hold a part of it. */
+  /**
+   * The end of the transactions that are committed and in sealed segments. Some of those segments
+   * may still be waiting in the outbox.
+   */
   get tip(): Tip {
     return this.#tip
   }
@@ -213,7 +220,7 @@ export class TimelineWriter {
     })
   }
 
-  /** Records that nothing has followed the tip until `timeMs`. */
+  /** Writes a mark, which records that there was no transaction after the tip until `timeMs`. */
   mark(timeMs: number): void {
     const { store } = this.#place
     const mark: Mark = { kind: 'mark', timeline: this.name, zxid: this.tip.zxid, timeMs }
@@ -229,8 +236,8 @@ export class TimelineWriter {
   }
 
   /**
-   * Records what the store now holds. The time may go back, because the previous one may have come
-   * from a clock that was ahead.
+   * Records what the store now holds. `untilMs` may decrease, because its previous value may have
+   * come from a clock that was ahead.
    */
   #advance(zxid: Zxid, timeMs: number, transactionMs: number | undefined): void {
     invariant(this.#stored !== undefined, 'a timeline begins with its first copy')

@@ -1,4 +1,7 @@
-/** Transactions with the digests that a leader would give them. Number `n` is at minute `n`. */
+/**
+ * Builds test transactions with the digests that a leader would give them. Transaction number `n`
+ * happens at minute `n`.
+ */
 import { makeZxid, sessionId, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'

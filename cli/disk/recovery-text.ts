@@ -175,8 +175,9 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
   const isContained = contains(chosen.report.terms, terms, lastWrite)
-  // A disk's `terms` don't cover data that was restored from a backup, so `contains` may not know.
-  // If both disks share a later transaction, `chosen` has that data too.
+  // A disk's `terms` (the range of transactions in each epoch) don't cover data that was restored
+  // from a backup, so `contains` may not know. If both disks share a later transaction, `chosen`
+  // has that data too.
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 

@@ -1,4 +1,7 @@
-/** An ensemble in this process, an archive in a folder, and archivers between them. */
+/**
+ * A test setup: an ensemble in this process, an archive in a folder, and archivers that copy from
+ * one to the other.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -15,7 +18,7 @@ import { Archiver, type ArchiverOptions } from '../archiver.ts'
 import { FolderStore } from '../folder-store.ts'
 import { membersAt } from '../members.ts'
 
-/** A folder that can fail as stores do. */
+/** A folder store that can simulate the faults of real stores. */
 class FaultyStore extends FolderStore {
   fault: 'down' | 'forgets' | 'never deletes' | undefined = undefined
 
@@ -32,12 +35,12 @@ class FaultyStore extends FolderStore {
 
 export interface Running {
   readonly archiver: Archiver
-  /** Its log. */
+  /** The lines that the archiver has logged. */
   readonly lines: readonly string[]
   readonly until: (
     isSo: (status: ArchiverStatus) => boolean | Promise<boolean>,
   ) => Promise<ArchiverStatus>
-  /** Waits until it is healthy, and the store has this transaction. */
+  /** Waits until the archiver is healthy and the store has this transaction. */
   readonly reaches: (zxid: bigint) => Promise<ArchiverStatus>
   readonly copy: () => Promise<void>
   readonly ended: Promise<boolean>
