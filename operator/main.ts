@@ -1,4 +1,4 @@
-/** The entry point. It handles signals before it loads anything else. */
+/** The entry point. It installs signal handlers before it loads anything else. */
 import { stopEarly } from '../lib/base/io/early-stop.ts'
 
 stopEarly()

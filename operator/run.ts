@@ -19,15 +19,15 @@ import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.
 import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
 
 /**
- * The timing of the lease. A renewal that fails, for example because the API server restarts,
- * leaves time for a retry.
+ * The timing of the lease. It leaves time to retry a renewal that fails, for example because the
+ * API server restarts.
  */
 const LEASE = { durationMs: 15_000, renewMs: 4000, callMs: 3000 } as const
 const BACK_OFF_MS = { first: 500, max: 60_000 } as const
 const EXIT_LEASE_LOST = 1
 /**
- * The most concurrent reconciliations. Each makes a dozen reads, and they share sixteen
- * connections.
+ * The maximum number of concurrent reconciliations. Each makes about a dozen requests, and all
+ * share sixteen connections to the API server.
  */
 const WORKERS_MAX = 8
 
@@ -42,7 +42,10 @@ const account = await findAccount(process.env, () => systemClock.monotonicMs())
 const ending = new AbortController()
 const Client = environment.guardsPods ? GuardedClient : KubeClient
 const client = new Client(account, { ...TIMEOUTS, ending: ending.signal })
-/** A client of its own, so that renewals do not queue behind the calls of reconciliations. */
+/**
+ * The lease has its own client, so that renewals don't queue behind the requests of
+ * reconciliations.
+ */
 const leaseClient = new KubeClient(account, { callMs: LEASE.callMs, retryForMs: LEASE.callMs })
 
 const givesUsers = environment.detectsOpenShift
@@ -73,7 +76,7 @@ const controller: Controller = {
     const [namespace = '', cluster = ''] = name.split('/')
     metrics.steps.inc({ step: step.step })
     metrics.lastReconcile.set({ namespace, cluster }, systemClock.wallMs() / 1000)
-    // This condition disappears together with spec.auth.
+    // Remove this metric first, because its condition disappears when `spec.auth` is removed.
     metrics.condition.remove({ namespace, cluster, type: 'LoginsApplied' })
     for (const { type, status } of conditions) {
       metrics.condition.set({ namespace, cluster, type }, status === 'True' ? 1 : 0)

@@ -154,9 +154,10 @@ function remove(
 }
 
 /**
- * Restarts a pod. It first records the restart on the claims, because if a file system has not
- * grown after this restart, another restart does not help. The record holds the pod's uid, so it
- * counts only once that pod is gone, even if the operator crashes in between.
+ * Restarts a pod. If its file systems are waiting to grow, it first records the restart on their
+ * claims, because a second restart wouldn't help if this one doesn't. The record holds the pod's
+ * uid and counts only once that pod is gone, so it stays correct if the operator crashes before the
+ * restart.
  */
 async function restart(
   { kube }: ActPorts,
@@ -169,14 +170,15 @@ async function restart(
     await unless('NotFound', annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks))
   }
   const key = { ...KINDS.pod, namespace, name: pod.name }
-  // A budget would keep a broken pod for as long as other voters are down.
+  // Delete an unready pod directly. The PodDisruptionBudget would block its eviction for as long as
+  // other voters are down.
   await (pod.isReady ? evict(kube, key, pod.uid) : remove(kube, key, pod.uid))
 }
 
 /**
  * Evicts a pod. Restarts and node drains then share one disruption budget, so they never stop two
- * voters together. Without the permission to evict, or with a second budget for the pod, only the
- * gate protects the quorum.
+ * voters together. If the operator may not evict pods, or the pod has a second budget, the pod is
+ * deleted instead. Only the planner's check that the ensemble is settled protects the quorum then.
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {
@@ -228,8 +230,8 @@ async function recover(
 }
 
 /**
- * Creates the operator's credentials. It keeps the password in an earlier cluster's Secret, because
- * running members know it.
+ * Creates the operator's credentials. If an earlier cluster's Secret still exists, its password is
+ * reused, because the running members know that password.
  */
 async function createCredentials(
   ports: ActPorts,

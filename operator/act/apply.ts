@@ -35,11 +35,13 @@ export async function applyAll(
 }
 
 /**
- * Replaces the whole template of an existing set. Server-side apply would merge it with the fields
- * of other clients: after `kubectl rollout undo`, a variable could have both `value` and
- * `valueFrom`, which the API server refuses. The replacement has owners of its own, so every later
- * change needs one too. `generation` is the observed one: a `kubectl rollout restart` since then
- * must not be lost.
+ * Replaces the whole pod template of an existing StatefulSet. Server-side apply would merge our
+ * template with the fields of other clients. After `kubectl rollout undo`, for example, a variable
+ * could end up with both `value` and `valueFrom`, which the API server rejects.
+ *
+ * A replacement makes its own field manager the owner of the fields, so every later change needs a
+ * replacement too. The call fails if the set's generation is no longer `generation`, so that a
+ * `kubectl rollout restart` since the observation isn't lost.
  */
 async function prepareSet(
   kube: KubeApi,

@@ -21,8 +21,8 @@ interface Ports {
 }
 
 /**
- * Writes the Secrets. Rejects with a conflict if the Secret or the CA has changed since the step
- * was planned.
+ * Writes one of the two Secrets. Rejects with a conflict if the Secret or the CA has changed since
+ * the step was planned.
  */
 export async function writeCertificates(
   ports: Ports,

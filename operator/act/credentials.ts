@@ -20,7 +20,7 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
 const USER = 'super'
 const ALPHABET = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789'
-/** The length of the password, which gives more than 190 bits. */
+/** The length of the password, which gives it more than 190 bits of entropy. */
 const PASSWORD_LENGTH = 33
 
 export function newPassword(random: Random): string {

@@ -10,8 +10,8 @@ import {
 } from './schema.ts'
 
 /**
- * How a pod uses `spec.auth`, either for clients only or at one of the stages towards passwords
- * between members.
+ * How a pod uses `spec.auth`. `clients` means passwords for clients only. The other values are the
+ * stages of switching to passwords between members.
  */
 export const AUTH_STAGES = ['clients', 'accepted', 'spoken', 'required'] as const
 
@@ -238,8 +238,8 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
 }
 
 /**
- * A rule that forbids changing a field. It belongs on the field's parent, so that it also sees the
- * field appear and disappear.
+ * A rule that forbids changing a field. Put it on the field's parent, so that it also applies when
+ * the field is added or removed.
  */
 export function unchanged(name: string): ValidationRule {
   const [now, before] = [`self.${name}`, `oldSelf.${name}`]
@@ -251,7 +251,7 @@ export function unchanged(name: string): ValidationRule {
 
 const READY = ".status.conditions[?(@.type=='Ready')]"
 
-/** Adds the columns that both kinds share around a kind's own columns. */
+/** Adds the printer columns that ZkUser and ZkNode share before and after a kind's own columns. */
 export function columnsAround(...own: Resource['columns']): Resource['columns'] {
   return [
     column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),

@@ -1,9 +1,13 @@
 /**
- * The certificates of `tls.members` without a `secretName`. One Secret holds the CA that should be
- * in use, and no pod mounts it. The members' Secret follows it in three steps: it trusts that CA
- * too, it gets a certificate from it, and it stops trusting all others. Each step waits until the
- * members have loaded the previous one. The two Secrets are the only state, so a deleted CA is
- * replaced like an old one.
+ * Manages the certificates for `tls.members` when it has no `secretName`. One Secret holds the CA
+ * that should be in use, and no pod mounts it. A second Secret, which the members mount, switches
+ * to that CA in three steps:
+ * 1. The new CA is added to the trusted CAs.
+ * 2. The members get a certificate from the new CA.
+ * 3. All other CAs are removed.
+ *
+ * Each step waits until the members have loaded the result of the previous one. The two Secrets are
+ * the only state, so a deleted CA is replaced in the same way as an expiring one.
  */
 import { defined } from '../../lib/base/defined.ts'
 import { formatTime } from '../api/time.ts'
@@ -15,9 +19,15 @@ import type { Certificate } from '../ports/pki.ts'
 import type { CertificateChange, Step } from './steps.ts'
 import { holderOf, listed, type Rule, refused, type World, wait } from './world.ts'
 
-/** Certificates begin in the past, because a member's clock may be behind the operator's. */
+/**
+ * How far in the past a certificate's validity begins, because a member's clock may be behind the
+ * operator's.
+ */
 const BACKDATED_MS = 86_400_000
-/** A CA lasts as long as this many certificates, and is replaced after half of that time. */
+/**
+ * A CA is valid for this many lifetimes of a member certificate. It is replaced after half of that
+ * time.
+ */
 const AUTHORITY_LIFETIMES = 10
 /**
  * How long members get to load a new Secret. Kubelets normally update a mounted one within two
@@ -59,7 +69,8 @@ function reasonToReplace(
   secret: CertificateSecret,
   certificate: Certificate,
 ): string | undefined {
-  // With the same CA, a restored copy and its original could join each other.
+  // A restored copy of a cluster needs its own CA, or its members and the original's could join
+  // each other.
   if (secret.domain !== memberDomain(desired.input)) return 'the old one is from another ensemble'
   const { rotatedAt = secret.rotatedAt } = observed.cluster.spec.tls?.members ?? {}
   if (rotatedAt !== secret.rotatedAt) return 'tls.members.rotatedAt has changed'
@@ -86,7 +97,7 @@ function newAuthority({ observed, desired }: World, why: string): Step {
   }
 }
 
-/** Adopts a Secret without an owner, as backup tools restore them. */
+/** Adopts a Secret that has no owner, which is how backup tools restore Secrets. */
 function adopt(secret: CertificateSecret | undefined): Step | undefined {
   if (secret === undefined || secret.controllerUid !== undefined) return undefined
   return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
@@ -109,7 +120,7 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
     member: { host: `*.${domain}`, issuer: ca },
   }
   const { certificate, issuer, trusted = [] } = members ?? {}
-  // No member could connect with the present files, so there is nothing to stay compatible with.
+  // If the current certificate is unusable, no member can connect anyway, so switch in one step.
   if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
     return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
   }
@@ -127,8 +138,8 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
 }
 
 /**
- * Whether a certificate is due for renewal. That is after a third of its lifetime, so that the rest
- * covers a long outage of the operator.
+ * Whether a certificate is due for renewal. Renewal is due after a third of the lifetime, so that
+ * the certificate stays valid during a long outage of the operator.
  */
 function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
   const issuedMs = fromMs + BACKDATED_MS
@@ -136,9 +147,9 @@ function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
 }
 
 /**
- * The members that may not have loaded the present Secret. One that is silent, or too old to report
- * its certificates, is only waited for a limited time, because a lost node must not prevent the
- * replacement of a leaked CA.
+ * Returns the members that may not have loaded the current Secret. If a member doesn't answer, or
+ * is too old to report its certificates, the operator waits only for DELIVERY_MS. Otherwise a lost
+ * node could prevent the replacement of a leaked CA.
  */
 export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonly ObservedPod[] {
   const secret = certificates?.members
@@ -154,8 +165,8 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
 }
 
 /**
- * Waits for members to reload. After the loss of both Secrets, a restarted voter can't join until
- * the others have done so.
+ * Waits until the voters have loaded the current certificates. If both Secrets were lost and
+ * recreated, a restarted voter couldn't join the others before that.
  */
 export const awaitCertificates: Rule = ({ observed }) =>
   waitFor(

@@ -1,4 +1,4 @@
-/** Brings the spec's StorageClass, annotations and labels to the claims or their templates. */
+/** Applies the spec's StorageClass, annotations and labels to the claims or their templates. */
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import { canonical } from '../api/manifest.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -28,16 +28,17 @@ export const annotateClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Marks the claims that must move. Only a changed class makes voters move, and only the old claim
- * templates show that change. So the claims record it. Kept or adopted claims of another class stay
- * as they are.
+ * Marks the claims that must move to another StorageClass. Voters move only if the user has changed
+ * the class, so kept or adopted claims of another class stay as they are. That change is visible
+ * only until the old claim templates are replaced, so it is recorded on the claims.
  */
 export const markMoves: Rule = ({ observed }) => {
   if (!isTemplateOld(observed, 'storageClassName')) return undefined
   for (const claim of observed.claims) {
     const isDue = claimsOf(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
     if (!isDue || isMoving(observed, claim)) continue
-    // Earlier marks stay: during a move, the spec may change and return to the templates' class.
+    // Keep earlier marks, because the user may change the spec during a move and then change it
+    // back to the templates' class.
     const marks = [claim.annotations?.[Annotation.movesTo] ?? [], wantedClasses(observed)].flat()
     const message = `claim ${claim.name} will be replaced: the StorageClass has changed`
     const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, message)
@@ -69,9 +70,9 @@ function annotating(
 }
 
 /**
- * Recreates the StatefulSet with new claim templates, because those are immutable. That does not
- * wait for a new voter, because the class in the template may be why it does not start. Values that
- * the API server has refused on a claim never reach the templates.
+ * Recreates the StatefulSet with new claim templates, because those are immutable. This doesn't
+ * wait for a new voter to start, because the class in the old template may be the reason why it
+ * doesn't. Values that the API server has refused on a claim never reach the templates.
  */
 export const renewClaimTemplates: Rule = world => {
   const { observed, desired, gate } = world
@@ -90,8 +91,8 @@ export const renewClaimTemplates: Rule = world => {
 }
 
 /**
- * Whether the claim templates differ from the spec in this field or, without one, in any field
- * except the size.
+ * Whether the claim templates differ from the spec in `field`. Without `field`, it compares all
+ * fields except the size.
  */
 export function isTemplateOld(observed: Observed, field?: keyof ClaimSettings): boolean {
   const all = ['storageClassName', 'annotations', 'givenLabels'] as const

@@ -7,9 +7,9 @@ import type { Observed, ObservedPod } from '../ports/observed.ts'
 const CLOCKS_DIFFER_MS = 60_000
 
 /**
- * Whether a pod changed its state less than `update.minReadySeconds` ago. If the clocks of
- * its node and of the operator differ too much, the answer is no: waiting for them to agree
- * might take for ever.
+ * Whether a pod changed its state less than `update.minReadySeconds` ago. The result is false if
+ * its node's clock is far ahead of the operator's, because waiting for the operator's clock to
+ * catch up might take forever.
  */
 export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod): boolean {
   const forMs = nowMs - changedMs
@@ -17,8 +17,9 @@ export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod
 }
 
 /**
- * How long the first pod with a new template has been ready. If the clock of its node is too far
- * ahead, the time since the operator saw outdated pods counts, which is slightly longer.
+ * How long the first pod with a new template has been ready. If the clock of the pod's node is too
+ * far ahead, this uses the time since the operator first saw outdated pods instead, which is
+ * slightly longer.
  */
 export function canaryMs(observed: Observed, { changedMs }: ObservedPod): number {
   const { nowMs } = observed
@@ -39,14 +40,17 @@ export function ageMs({ nowMs }: Observed, condition: Condition | undefined): nu
 }
 
 /**
- * The age of a time in a status. A time far in the future comes from an operator with another
- * clock.
+ * How long ago a time in a status was. It returns the absolute difference, because an operator with
+ * a different clock may have written a time that is far in the future.
  */
 export function elapsedMs({ nowMs }: Observed, time: string): number {
   return Math.abs(nowMs - (parseTime(time) ?? 0))
 }
 
-/** The latest time that any clock is known to show, so that no node's clock is far ahead of it. */
+/**
+ * The latest time that the operator's clock or any pod's timestamps show. No node's clock should be
+ * far ahead of it.
+ */
 export function latestMs({ nowMs, pods }: Observed): number {
   return Math.max(nowMs, ...pods.map(pod => pod.changedMs))
 }

@@ -1,5 +1,6 @@
 /**
- * Status conditions. Each one is a question that every reconciliation answers from observations.
+ * Computes the status conditions. Each condition is a question that every reconciliation answers
+ * from its observation.
  */
 
 import { votersOf } from '../../lib/wire/config-string.ts'
@@ -90,7 +91,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const isPaused = step.step === 'refused' && step.reason === 'Paused'
     if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), step.message)
     if (!gate.isSettled) return no('NotSettled', gate.message)
-    // A paused operator must not trigger an alert.
+    // Stay Ready while paused, so that pausing doesn't trigger an alert.
     return isPaused
       ? yes(
           'Paused',
@@ -229,7 +230,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         )
   },
   MemoryShort: ({ pods }) => {
-    // The leader knows which voter has the least memory.
+    // Prefer the leader's report, because the leader knows which voter has the least memory.
     const short = pods.filter(({ answer }) => answer?.memoryProblem !== undefined)
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
@@ -304,12 +305,14 @@ function absentMembers(observed: Observed): Finding | undefined {
   return pods < wanted ? no('MemberMissing', `${pods} of ${wanted} voters have a pod`) : undefined
 }
 
-/** How long a crash counts as recent, which is longer than kubelets wait between two starts. */
+/**
+ * How long a crash counts as recent. This is longer than the kubelet's pause between two restarts.
+ */
 const CRASH_MS = 600_000
 
 /**
- * Whether a pod is in a crash loop. That is reported at once, because the deadline is only meant
- * for members that start slowly.
+ * Whether a pod is in a crash loop. A crash loop is reported at once, because the progress deadline
+ * is only meant for members that start slowly.
  */
 function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): boolean {
   return !isReady && crashedMs !== undefined && nowMs - crashedMs < CRASH_MS
@@ -329,13 +332,14 @@ function names(pods: readonly { readonly name: string }[]): string {
   return listed(pods.map(pod => pod.name))
 }
 
-/** An election may take this long. After that, an administrator should look. */
+/** How long an election may take before an administrator should investigate. */
 const ELECTION_MS = 30_000
 
 /**
- * Separates an unavailable quorum from a lost one. If a quorum of disks exists, starting the pods
- * brings the ensemble back. If not, acknowledged writes may be lost, and an administrator must
- * decide (docs/troubleshooting/quorum-lost.md).
+ * Reports that there is no leader, and whether the quorum is only unavailable or lost. If a
+ * majority of the voters still have their disks, starting the pods brings the ensemble back. If
+ * not, acknowledged writes may be lost, and an administrator must decide
+ * (docs/troubleshooting/quorum-lost.md).
  */
 function noLeader(observed: Observed): Finding {
   const text = `there is no leader: ${membersText(observed)}`
@@ -386,7 +390,9 @@ export function conditions(
 
 const MESSAGE_MAX = 4096
 
-/** Answers to all questions, corrected by the error of the last step. */
+/**
+ * Computes the findings for all conditions, and takes into account the failure of the last step.
+ */
 export function findings(
   observed: Observed,
   plan: Plan,
@@ -403,8 +409,8 @@ export function findings(
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
-    // A skipped step may stay refused for long, and must not hide other problems. A split is always
-    // reported first.
+    // A skipped step may be refused for a long time, so add its error to any other problem instead
+    // of replacing it. A split is also always reported first.
     const isSecondary = failure.isSkipped === true || observed.split !== undefined
     const other = isSecondary ? found.get('Degraded') : undefined
     found.set(

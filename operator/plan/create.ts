@@ -47,8 +47,8 @@ export const credentials: Rule = ({ observed }) =>
       }
 
 /**
- * Creates the objects that members need. The extras are created too, before the first member
- * starts, and the rule `extras` updates them later.
+ * Creates the objects that members need. Before the first member starts, it also creates
+ * `desired.extras`, which the rule `extras` updates from then on.
  */
 export const foundation: Rule = ({ observed, desired }) => {
   const first = hasMembers(observed) ? [] : desired.extras
@@ -68,8 +68,8 @@ export const extras: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Waits for the disks of an earlier ZkCluster with this name that are being deleted with it,
- * because no member may start on them.
+ * Waits while the pods and disks of an earlier ZkCluster with this name are being deleted, because
+ * no new member may start on those disks.
  */
 export const awaitEarlierCluster: Rule = ({ observed }) => {
   if (isInitialized(observed) || voterSetOf(observed) !== undefined) return undefined
@@ -82,8 +82,9 @@ export const awaitEarlierCluster: Rule = ({ observed }) => {
 }
 
 /**
- * Deletes the claims of an earlier attempt that never got a volume, because the class does not
- * exist or has no space left. They hold no data, and would block the new members too.
+ * Deletes claims that an earlier attempt to create the cluster left without a volume, because their
+ * StorageClass doesn't exist or has no space left. They hold no data, and the new members would get
+ * stuck on them too.
  */
 export const deleteUnboundClaims: Rule = ({ observed }) => {
   if (hasMembers(observed)) return undefined
@@ -99,9 +100,10 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Refuses to add or drop the log volume of an earlier cluster's disks. Without it, a member
- * would forget transactions that it acknowledged. With a new one, it would look as if it
- * had lost a disk. Members do not start with the logs alone either.
+ * Refuses to reuse an earlier cluster's disks if the spec adds or removes the separate volume for
+ * transaction logs. If that volume were removed, a member would forget transactions that it has
+ * acknowledged. If one were added, the member would look as if it had lost a disk. It also refuses
+ * if only the log volumes are left.
  */
 export const refuseMovedLog: Rule = ({ observed }) => {
   if (voterSetOf(observed) !== undefined) return undefined
@@ -133,7 +135,8 @@ export const voterSet: Rule = ({ observed, desired }) => {
   if (set?.isDeleting === true)
     return wait('SetDeleting', `StatefulSet ${set.name} is being deleted`)
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
-  // After a stop, the disks count too: the start list may lack the voter that joined last.
+  // After a stop, also count the disks, because the stored list of servers may lack the voter that
+  // joined last.
   const replicas =
     set === undefined
       ? firstReplicas(observed)
@@ -159,9 +162,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
 }
 
 /**
- * The replicas of a new StatefulSet. With existing disks or pods, that is the earlier number of
- * voters, whatever the spec says. If pods are running, a voter may be missing together with its
- * disk, but the others still list it.
+ * The number of replicas for a new StatefulSet. If disks or pods already exist, it is the earlier
+ * number of voters, whatever the spec says. If pods are running, their configuration counts too,
+ * because it still lists a voter whose pod and disk are both missing.
  */
 function firstReplicas(observed: Observed): number {
   const pods = voterPods(observed)
@@ -176,8 +179,9 @@ function firstReplicas(observed: Observed): number {
 }
 
 /**
- * Ordinals of the voters. Their pods must exist, even if a user has scaled the set. Without a
- * leader, the start list may name voters that never started; those have no disk.
+ * The ordinals of the voters whose pods must exist, even if a user has scaled the StatefulSet down.
+ * Without a leader, the stored list of servers may name voters that never started. Those are left
+ * out, and are recognized by having no disk.
  */
 function knownOrdinals(observed: Observed): readonly number[] {
   const ordinals = votingOrdinals(observed)
@@ -188,8 +192,8 @@ function knownOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * The ordinals of the committed voters. A voter with another id was added by an administrator,
- * doesn't belong to the set, and will be removed.
+ * The ordinals of the committed voters. A voter whose id is outside the StatefulSet's range is left
+ * out. An administrator has added it, and the operator will remove it.
  */
 function votingOrdinals(observed: Observed): readonly number[] {
   const ordinals = knownVoters(observed).map(member => member.id - voterId(observed.cluster, 0))
@@ -197,10 +201,10 @@ function votingOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * Waits for the first quorum, and then marks the ensemble as created. Until the marker is written,
- * the creation may start over, since no client had access yet. A first leader only needs a quorum,
- * but the operator waits for all voters: a member that misses the first start has to join like any
- * new one.
+ * Waits for the first quorum, and then marks the ensemble as created. Until then, the creation may
+ * start over, because no client has had access. A quorum would be enough to elect a leader, but the
+ * operator waits for all voters. A member that missed the first start would have to join like a new
+ * one.
  */
 export const firstQuorum: Rule = ({ observed }) => {
   if (isInitialized(observed)) return undefined
@@ -246,7 +250,7 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
   return new Set(ids.filter(id => id > last && !present.has(id)))
 }
 
-/** Marks the StatefulSet again, because recreating it loses its mark. */
+/** Marks the StatefulSet as initialized again, because recreating it loses that annotation. */
 export const markSet: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined

@@ -14,7 +14,10 @@ export interface ClientGroup {
   readonly size: number
 }
 
-/** Returns the groups, starting with that of the cluster's Service. */
+/**
+ * Returns all groups of members that share clients. The group behind the cluster's Service comes
+ * first.
+ */
 export function clientGroups(observed: Observed): readonly [ClientGroup, ...ClientGroup[]] {
   const { meta, spec } = observed.cluster
   const all = observed.pools.filter(pool => !pool.meta.isDeleting)
@@ -42,7 +45,9 @@ export function podsOf(
   return pods.filter(pod => pod.set === names.pool(meta.name))
 }
 
-/** Whether the pool follows the load of its whole group, and not only its own. */
+/**
+ * Whether the pool scales on the load of all members in its ClientGroup, and not only on its own.
+ */
 export function isOnDemand({ spec: { autoscaling } }: ZkObservers): boolean {
   return (autoscaling?.targetUtilizationPercent ?? autoscaling?.connectionsPerMember) !== undefined
 }
@@ -82,7 +87,10 @@ export function readLatencyOf(pods: readonly ObservedPod[]): number | undefined 
   return latencies.length === 0 ? undefined : Math.max(...latencies)
 }
 
-/** A client that sends this share of a member's requests would keep any other member as busy. */
+/**
+ * If a single client sends this share of a member's requests, moving it wouldn't help, because it
+ * would keep any other member just as busy.
+ */
 const HOT_CLIENT_PERCENT = 70
 
 export function hasHotClient(load: MemberLoad): boolean {
@@ -98,9 +106,10 @@ export interface Demand {
 }
 
 /**
- * The load of the busiest StatefulSet. Clients are spread by their number, but voters and pools may
- * have different CPU limits, so a mean over all members could hide that the voters are saturated.
- * A member with a hot client counts with at most `hotPercent`. Undefined if no member reports.
+ * Returns the load of the busiest StatefulSet, or undefined if no member reports its load. A mean
+ * over all members could hide that the voters are saturated, because every member gets about as
+ * many clients, but voters and pools may have different CPU limits. A member whose load comes
+ * mostly from one client counts with at most `hotPercent`.
  */
 export function demandOf(
   all: readonly ObservedPod[],
@@ -142,8 +151,8 @@ export function isOverloaded({ pods, pools }: ClientGroup): boolean {
 }
 
 /**
- * Describes the load for `kubectl get`, with the utilization and each of the pool's targets after
- * its current value.
+ * Describes the load for `kubectl get`. It shows the utilization, and each of the pool's targets as
+ * `current/target`.
  */
 export function loadText(group: ClientGroup, pool: ZkObservers | undefined): string | undefined {
   const limits = pool?.spec.autoscaling

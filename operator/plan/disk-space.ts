@@ -1,6 +1,6 @@
 /**
- * A member without enough free disk space gets no vote: it would stop when the disk is full, and
- * the quorum would miss its vote.
+ * Checks the members' free disk space. A member that has too little doesn't become a voter, because
+ * it would stop when its disk is full and leave the ensemble short of a vote.
  */
 import { inBinaryUnits } from '../api/quantity.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
@@ -11,8 +11,8 @@ import { joinerOf, type Rule, refused, voterPods } from './world.ts'
  */
 const SNAPSHOTS = 2
 /**
- * The minimum space for logs. They grow in steps of 64 MiB, and a new file begins before an old one
- * is purged.
+ * The minimum space for transaction logs. They grow in steps of 64 MiB, and a new file is started
+ * before an old one is purged.
  */
 const LOG_LEAST_BYTES = 2 * 64 * 2 ** 20
 
@@ -38,7 +38,10 @@ export function spaceShortage(
   return `${name} has ${free} left on its disk, and ${SNAPSHOTS} snapshots need ${least}`
 }
 
-/** Runs after the rules that may free disk space by growing a claim or restarting a member. */
+/**
+ * Reports a joining member that lacks disk space. It runs after the rules that may provide space by
+ * growing a claim or restarting a member.
+ */
 export const reportLittleRoom: Rule = ({ observed }) => {
   const joiner = joinerOf(observed)
   const shortage = joiner === undefined ? undefined : spaceShortage(observed, joiner)

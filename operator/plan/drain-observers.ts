@@ -13,22 +13,25 @@ import type { PodShed } from './steps.ts'
 
 export interface Drain {
   readonly status: DrainStatus
-  /** The calls to make in this round, which `status` has already recorded. */
+  /** The requests to close connections in this round. `status` already counts this round. */
   readonly sheds?: readonly PodShed[]
   readonly isActive?: boolean
 }
 
 const PAUSE_MS = 4000
-/** A drain has this many rounds, unless they would be very small or very large. */
+/**
+ * The usual number of rounds in a drain. It is adjusted if each round would close very few or very
+ * many connections.
+ */
 const ROUNDS = 8
 const ROUND_CONNECTIONS_MIN = 10
 /**
  * How long a draining observer reports itself as unready. A failing readiness probe takes the
- * observer out of all Services. Each round renews the request, so the observer returns by itself if
- * the scale-down is cancelled or the operator is gone.
+ * observer out of all Services. Each round renews this period, so the observer becomes ready again
+ * by itself if the scale-down is cancelled or the operator is gone.
  */
 const UNREADY_SECONDS = 30
-/** Clients move after this time even if Kubernetes still reports the pod as ready. */
+/** After this time, clients are moved even if Kubernetes still reports the pod as ready. */
 const UNREADY_WAIT_MS = 45_000
 
 /** The pods that the pool's spec no longer asks for. */
@@ -37,8 +40,8 @@ export function leavingPods(observed: Observed, pool: ZkObservers): readonly Obs
 }
 
 /**
- * The leaving pods that can be drained. Members that report no load are too old to leave their
- * Services, so they stop at once.
+ * The leaving pods that can be drained. A member that reports no load is too old to make itself
+ * unready, which would take it out of its Services, so it is stopped without a drain.
  */
 function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(
@@ -52,8 +55,8 @@ function currentDrain({ spec, status }: ZkObservers): DrainStatus | undefined {
 }
 
 /**
- * The number of pods that must keep running, which are those of the spec and those that are being
- * drained.
+ * The number of pods that must keep running: those that the spec asks for, plus those that are
+ * still being drained.
  */
 export function keptReplicas(observed: Observed, pool: ZkObservers): number {
   const drain = currentDrain(pool)

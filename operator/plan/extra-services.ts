@@ -27,7 +27,8 @@ export const extraServices: Rule = ({ observed, desired }) => {
  */
 function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: Manifest): boolean {
   const found = services.get(wanted.metadata.name)
-  // Old members find each other through their headless Service.
+  // Never take over a headless Service, because the old members of a migration use it to find each
+  // other.
   if (found === undefined || found.isHeadless) return false
   const owner = objects.get(shortKey(keyOf(wanted)))?.controllerUid
   if (owner === undefined) return pods.some(pod => pod.isReady)

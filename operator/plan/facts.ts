@@ -20,7 +20,10 @@ import { clientTlsOf } from './tls-secrets.ts'
 import { isOlder } from './versions.ts'
 import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './world.ts'
 
-/** How long members may start with empty disks before the permission is renewed. */
+/**
+ * How long members are allowed to start with empty disks. The operator renews this permission until
+ * the ensemble exists.
+ */
 const FIRST_START_SECONDS = 600
 
 export function desiredInput(observed: Observed, settings: OperatorSettings): DesiredInput {
@@ -28,7 +31,8 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
   return {
-    // All client settings, Services too, follow the TLS that clients have now.
+    // Replace the spec's client TLS with the settings that can be used now, so that all objects for
+    // clients, including Services, follow them.
     cluster: { ...cluster, spec: { ...spec, ...(clients && { tls: { ...tls, clients } }) } },
     pools: poolsWithIds(observed),
     settings,
@@ -41,7 +45,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   const held = heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
-    // In an ensemble restored from a snapshot, a voter with an empty disk has lost it.
+    // A restored ensemble doesn't get this permission, because a voter that starts with an empty
+    // disk there has lost its data.
     firstStartUntil:
       isInitialized(observed) || isRestoring(observed) || observed.migration !== undefined
         ? undefined
@@ -52,8 +57,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     heldImage: held,
     postponedSeparations: postponedSeparations(observed, image),
     memberTls: memberTlsOf(observed),
-    // Members must first stop using passwords with each other, because they can have only one JAAS
-    // file.
+    // Kerberos starts only once members have stopped using passwords with each other, because a
+    // member can have only one JAAS file.
     kerberos: memberStage(auth) === undefined ? kerberosOf(observed) : undefined,
     auth,
     restartAsked: restartAsked(observed),
@@ -69,16 +74,17 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
 }
 
 /**
- * Whether this ZkCluster has written the start list itself. A backup tool may have copied the
- * ConfigMap from another one.
+ * Whether this ZkCluster has written the stored list of servers itself. A backup tool may have
+ * copied the ConfigMap from another ZkCluster.
  */
 function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
   return objects.get(`ConfigMap/${names.ensemble(meta.name)}`)?.controllerUid === meta.uid
 }
 
 /**
- * The disks that this ZkCluster found when it began. If they are copies, their members start an
- * ensemble of their own (node/config/pod.ts). A later disk must not: the ensemble exists.
+ * The disks that already existed when this ZkCluster was created. If they are copies from another
+ * cluster, their members form a separate ensemble (node/config/pod.ts). A disk that appears later
+ * isn't listed, because the ensemble exists by then and its member must not form another.
  */
 function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   const isFirst = !hasOwnStartList(observed)
@@ -98,8 +104,8 @@ function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap
 }
 
 /**
- * The end of the permission for a first start, which members compare with their own clocks. It is
- * renewed after half of its time, so that the ConfigMap rarely changes.
+ * The time until which members may start with an empty disk. They compare it with their own clocks.
+ * It is extended only once half of the period has passed, so that the ConfigMap rarely changes.
  */
 function firstStartUntil(observed: Observed): number {
   const { firstStartUntil: before } = observed
@@ -109,10 +115,10 @@ function firstStartUntil(observed: Observed): number {
 }
 
 /**
- * The image that voters keep when the spec asks for an older version than all of them run. In the
- * middle of an upgrade some voters still run the old version: then going back is an ordinary
- * restart. Of several newer images the oldest is kept, so that a cancelled upgrade does not
- * continue.
+ * Returns the image that the voters keep if the spec asks for an older version than all of them
+ * run. In the middle of an upgrade, some voters still run the old version, so going back to it is
+ * allowed. If the voters run several newer images, the oldest of them is kept, so that a cancelled
+ * upgrade doesn't continue.
  */
 function heldImage(observed: Observed, settings: OperatorSettings): string | undefined {
   const { cluster } = observed
@@ -128,30 +134,33 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
   const isNewer = (image: string | undefined): image is string =>
     image !== undefined && isOlder(wanted, image)
   if (!running.every(isNewer)) return undefined
-  // Includes the image that is already held: a member that runs it may have no pod right now.
+  // Include the template's image, which may already be held, because a member that runs it may have
+  // no pod right now.
   return [template, ...running]
     .filter(isNewer)
     .reduce((oldest, image) => (isOlder(image, oldest) ? image : oldest))
 }
 
 /**
- * The server lines that a new member starts with. They are the committed configuration if it is
- * known. Otherwise the earlier list is kept, because a member may have started with it, and a new
- * ensemble gets its first list.
+ * Returns the `server.N` lines that a new member starts with. They come from the committed
+ * configuration if that is known. Otherwise the stored list is kept, because a member may already
+ * have started with it. A new ensemble gets a list of its first voters.
  */
 function startList(observed: Observed, settings: OperatorSettings): string {
   const { committed, cluster } = observed
   if (committed !== undefined) return printDynamicFile(committed)
-  // A list of this cluster's pods alone would let them form an ensemble beside the old one.
+  // During a migration, a list of only this cluster's pods would let them form a second ensemble
+  // next to the old one.
   if (observed.migration !== undefined) return observed.migration.knownList
   const mayHaveStarted = voterSetOf(observed) !== undefined || isInitialized(observed)
   const domain = memberDomain({ cluster, settings })
   if (observed.startList !== undefined && mayHaveStarted) {
     if (hasOwnStartList(observed)) return observed.startList
-    // A copy names the members of the original.
+    // A list that was copied from another cluster has that cluster's host names, so replace them.
     const hosts = new RegExp(`\\.${names.headless(cluster.meta.name)}\\.[^:]+`, 'g')
     const lines = observed.startList.replace(hosts, `.${domain}`).split('\n')
-    // During a migration the original has old members too, which the copy must not contact.
+    // If the original cluster was migrating, its list also has old members, which the copy must not
+    // contact.
     const own = lines.filter(line => isOwnLine(line, cluster))
     if (own.length > 0) return own.join('\n')
   }

@@ -1,4 +1,4 @@
-/** The answer to the question of a condition. */
+/** The status, reason and message of a condition. */
 import type { Condition } from '../api/types.ts'
 
 export type Finding = Pick<Condition, 'status' | 'reason' | 'message'>

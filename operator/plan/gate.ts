@@ -1,6 +1,7 @@
 /**
- * The gate before every change: is the ensemble settled? Every step asks the members themselves
- * again, because a ready pod may still lack transactions.
+ * The gate is the check that precedes every change of the ensemble. It is open if the ensemble is
+ * settled. The check uses fresh answers from the members, because a pod that is ready may still
+ * lack transactions.
  */
 
 import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
@@ -41,8 +42,8 @@ const LEADER_TICKS = 3
 const NONE: ReadonlySet<PeerId> = new Set()
 
 /**
- * Checks whether the ensemble is settled. `without` has the members that are known to be lost, and
- * the others must be settled without them.
+ * Checks whether the ensemble is settled. Members that are known to be lost can be passed in
+ * `without`. Only the others must then be settled.
  */
 export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): Gate {
   const { committed } = observed
@@ -77,7 +78,10 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   return { isSettled: true, leader, committed, voters }
 }
 
-/** The only serving leader that is not stray, or undefined if there is none or more than one. */
+/**
+ * Returns the serving leader, or undefined if there is none or more than one. Stray leaders, which
+ * the committed voters didn't choose, are ignored.
+ */
 export function servingLeader(observed: Observed): Leader | undefined {
   const found = allMembers(observed).flatMap(pod => {
     const { answer, address } = pod
@@ -90,8 +94,9 @@ export function servingLeader(observed: Observed): Leader | undefined {
 }
 
 /**
- * How many voters follow the leader. An old leader may not allow `mntr`, so the voters that serve
- * count. It checks them itself before it accepts a reconfiguration.
+ * How many voters are in sync with the leader. The leader of an old ensemble may not allow `mntr`,
+ * so in that case this counts the voters that report being followers. That leader checks its
+ * followers itself before it accepts a reconfiguration.
  */
 export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
   if (old === undefined) return answer.leader?.syncedFollowers
@@ -105,8 +110,8 @@ export function quorumOf(voters: number): number {
 }
 
 /**
- * Returns a reason if pods are ready, so that their members serve, but the operator can't reach
- * them.
+ * Returns an explanation if voters are ready, which means that they serve clients, but the operator
+ * can't reach any of them.
  */
 export function unreachableReason({ pods }: Observed): string | undefined {
   const voters = pods.filter(pod => pod.isVoter)
@@ -117,7 +122,10 @@ export function unreachableReason({ pods }: Observed): string | undefined {
   return `${who}: a NetworkPolicy or a service mesh may block the ports ${ports}, or nodes lack CPU`
 }
 
-/** Returns a reason if no member says that it leads, but one that didn't answer might. */
+/**
+ * Returns an explanation if no member says that it is the leader, but one that didn't answer might
+ * be.
+ */
 export function unknownLeaderReason(observed: Observed): string | undefined {
   const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)
   if (voters.some(({ answer }) => answer?.role === 'leader')) return undefined

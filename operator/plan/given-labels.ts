@@ -1,6 +1,7 @@
 /**
- * Brings `spec.labels` to the PVCs and Secrets. Other objects get them through their manifests, but
- * these are written only once, or only when their content changes.
+ * Applies `spec.labels` to the PVCs and Secrets. Other objects get the labels through their
+ * manifests. That doesn't work for PVCs and Secrets, which are written only once, or only when
+ * their content changes.
  */
 import { KINDS } from '../api/kinds.ts'
 import { canonical } from '../api/manifest.ts'

@@ -12,9 +12,9 @@ import { isUnmarked } from './repair.ts'
 import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
 
 /**
- * Gives a new pod its vote. It started as an observer beside the existing members, so it could
- * form no quorum. It may vote once it has all transactions. Its disk is marked before the
- * reconfiguration: a voter without a mark would look as if it had lost its disk.
+ * Gives a new pod its vote once it has all transactions. The pod has started as an observer, so
+ * that it couldn't form a quorum of its own. Its claims are marked as initialized before the
+ * reconfiguration, because a voter with unmarked claims would look as if it had lost its disk.
  */
 export const join: Rule = ({ observed, desired, gate }) => {
   const joiner = joinerOf(observed)
@@ -22,7 +22,8 @@ export const join: Rule = ({ observed, desired, gate }) => {
   const { leader, voters } = gate
   const message = unsyncedReason(observed, joiner, leader)
   if (message !== undefined) return wait('MemberSyncing', message)
-  // Other rules may free disk space. The last rule, `reportLittleRoom`, reports if there is none.
+  // Leave this to other rules, which may provide disk space. If none does, `reportLittleRoom`
+  // reports the shortage.
   if (spaceShortage(observed, joiner) !== undefined) return undefined
   const claims = claimsOf(observed, joiner.ordinal)
   if (claims.length < claimedVolumes(observed.cluster.spec).length) {
@@ -44,8 +45,8 @@ export const join: Rule = ({ observed, desired, gate }) => {
 }
 
 /**
- * Returns why a pod doesn't count as synchronised. The member itself must confirm it, and so must
- * the leader unless it is an old one.
+ * Returns why a pod doesn't count as synchronised. Both the member and the leader must confirm that
+ * it is, except that an old ensemble's leader isn't asked.
  */
 function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
@@ -56,7 +57,7 @@ function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): s
   return isFresh(observed, pod) ? `${name} synced only moments ago` : undefined
 }
 
-/** How many synchronised members without a vote have this member's role. */
+/** How many non-voting members with this member's role the leader counts as synchronised. */
 function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): number {
   if (leader === undefined) return 0
   return role === 'observer' ? leader.syncedObservers : leader.syncedNonVotingFollowers

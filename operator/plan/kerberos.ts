@@ -1,4 +1,7 @@
-/** Switches Kerberos on or off: for clients with one restart, between members with three. */
+/**
+ * Switches Kerberos on or off. That takes one round of restarts for clients, and three for Kerberos
+ * between members.
+ */
 import { KERBEROS_STAGES, type KerberosSetup } from '../api/kerberos-setup.ts'
 import type { Observed, PodSetup } from '../ports/observed.ts'
 import {
@@ -18,7 +21,10 @@ function rankOf({ kerberos }: PodSetup): Rank {
   return kerberos?.members === undefined ? OFF : KERBEROS_STAGES.indexOf(kerberos.members.stage) + 1
 }
 
-/** How new pods use Kerberos. Without the spec's Secret, members keep what they use now. */
+/**
+ * Returns the Kerberos settings for new pods. If the Secret that the spec names is missing, members
+ * keep their current settings.
+ */
 export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const spec = observed.cluster.spec.kerberos
   const setups = setupsInUse(observed)
@@ -28,7 +34,8 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const isHeld = !isNew && missingSecret(observed, keytabSecrets(spec)) !== undefined
   const wanted = isHeld ? setups[0]?.kerberos : spec
   const principal = (isNew ? wanted : used)?.members?.principal ?? wanted?.members?.principal
-  // To change the principal, members first stop using the old one, with the old keytab.
+  // To change the principal, members first turn off Kerberos between them, and keep the old keytab
+  // until that is done.
   const isKept = wanted?.members?.principal === principal
   const rank = rankAfter(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
   const stage = KERBEROS_STAGES[rank - 1]

@@ -1,6 +1,6 @@
 /**
- * Reports whether all members have the present users and passwords. A deleted ZkUser has no status
- * any more, so only the ZkCluster can show that a member still accepts it.
+ * Reports whether all members have the current users and passwords. This is a condition of the
+ * ZkCluster, because a deleted ZkUser has no status that could show that a member still accepts it.
  */
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { ageMs, lastCondition } from './clocks.ts'
@@ -38,7 +38,10 @@ export function loginsFinding(observed: Observed): Finding | undefined {
     : yes('Applied', 'all members have the present users and passwords')
 }
 
-/** A change of users is routine, so it affects Ready and Degraded only when it is overdue. */
+/**
+ * Reports logins that are overdue on some members. Changing users is routine, so a normal delay
+ * doesn't affect Ready or Degraded.
+ */
 export const reportOutdatedLogins: Rule = ({ observed }) => {
   const finding = loginsFinding(observed)
   if (finding?.reason !== 'LoginsOutdated') return undefined

@@ -29,7 +29,7 @@ export const memberServices: Rule = ({ observed, desired }) => {
 
 /**
  * The Services for all members that exist or are about to start. A pool that was stopped, or whose
- * StatefulSet was deleted, keeps its Services: new ones would get other addresses.
+ * StatefulSet was deleted, keeps its Services, because new ones would get different addresses.
  */
 export function wantedServices(observed: Observed, desired: Desired): readonly Manifest[] {
   const voters = names.voters(observed.cluster.meta.name)

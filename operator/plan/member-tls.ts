@@ -1,6 +1,7 @@
 /**
- * Switches TLS between members of a running ensemble on or off, in three rounds of restarts. The
- * templates of StatefulSets and the pods show how far it got; no other state exists.
+ * Switches TLS between members of a running ensemble on or off, in three rounds of restarts. There
+ * is no separate state, because the StatefulSets' templates and the pods show how far the switch
+ * has got.
  */
 
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
@@ -13,7 +14,10 @@ import { gate } from './gate.ts'
 import { missingSecret } from './tls-secrets.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
-/** A stage as a number; 0 is plaintext. Adjacent stages understand each other. */
+/**
+ * A stage of the switch as a number, where 0 is plaintext. Members at adjacent stages can connect
+ * to each other.
+ */
 export type Rank = number
 
 const PLAINTEXT: Rank = 0
@@ -25,7 +29,7 @@ function rankOf(tls: MemberTls | undefined): Rank {
 
 /**
  * The TLS that members should use. The old members of a migration can't trust the operator's CA, so
- * managed TLS begins only afterwards.
+ * managed TLS begins only after the migration.
  */
 function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
   const members = cluster.spec.tls?.members
@@ -38,8 +42,8 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
   const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
-  // On the way back to plaintext, the spec names no Secret. Another Secret may not trust
-  // the present one.
+  // Keep the Secret that is in use. While switching back to plaintext, the spec names none. If it
+  // names a different one, that Secret's CAs may not trust the current certificates.
   const used = seen.find(each => each !== undefined)?.secretName
   const secretName = isNew ? (members?.secretName ?? used) : (used ?? members?.secretName)
   if (secretName === undefined) return undefined
@@ -49,8 +53,8 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
 }
 
 /**
- * The setups that new pods must be compatible with. Stopping members don't count, and a recreated
- * cluster may find many of them.
+ * The settings of all templates and pods that new pods must be compatible with. Terminating pods
+ * don't count. A recreated cluster may find many of those.
  */
 export function setupsInUse(observed: Observed): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
@@ -64,7 +68,10 @@ export function isNewEnsemble(observed: Observed): boolean {
   return !isInitialized(observed) && !observed.pods.some(pod => pod.isReady)
 }
 
-/** The stage of new pods on the way to `goal`. Kerberos between members has stages too. */
+/**
+ * Returns the stage that new pods get on the way to `goal`. The switch to Kerberos between members
+ * uses this too.
+ */
 export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, goal: Rank): Rank {
   if (isNewEnsemble(observed) || isAlone(observed)) return goal
   const voters = observed.pods.filter(pod => pod.isVoter && !pod.isTerminating)
@@ -73,8 +80,8 @@ export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, g
 }
 
 /**
- * The sets that have pods. An empty pool doesn't count, because its template is replaced before it
- * gets any.
+ * Returns the StatefulSets that have pods. An empty pool doesn't count, because its template is
+ * updated before it gets any pods.
  */
 function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
   const voters = voterSetOf(observed)
@@ -82,8 +89,8 @@ function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
 }
 
 /**
- * Whether there is a single voter, both now and in the spec. It talks to no other member, and each
- * restart is an outage.
+ * Whether the cluster has a single member, both now and in the spec. Such a member skips the
+ * stages, because it talks to no other member and each restart is an outage.
  */
 function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
   const present = [...sets.values()].reduce((sum, set) => sum + set.replicas, 0)
@@ -120,9 +127,9 @@ export function roundText(before: MemberTls | undefined, next: MemberTls | undef
 }
 
 /**
- * The operator does not restart observers that outlived their ZkObservers (kubectl delete
- * --cascade=orphan), and the other members wait for them between two rounds. This rule reports it,
- * so that the switch does not look finished.
+ * Reports observers that hold up the switch because they have outlived their ZkObservers (kubectl
+ * delete --cascade=orphan). The operator doesn't restart them, so the next round never begins.
+ * Without this report, the switch would look finished.
  */
 export const reportOldObservers: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
@@ -132,8 +139,8 @@ export const reportOldObservers: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Returns a wait for orphaned observers. It is undefined if new pods have the last stage, or if all
- * observers have caught up.
+ * Returns a step that reports orphaned observers which hold up a switch. Returns undefined if new
+ * pods already get the final stage, or if no such observers are behind.
  */
 export function waitForOldObservers(
   observed: Observed,
@@ -161,8 +168,8 @@ function nextRank(
 ): Rank {
   if (seen.length === 0) return goal
   const [least, most] = [Math.min(...seen), Math.max(...seen)]
-  // A user has changed a template, for example with `kubectl rollout undo`. The others follow the
-  // stage of most voters.
+  // Stages can only be this far apart if a user has changed a template, for example with
+  // `kubectl rollout undo`. Return to the stage that most voters have.
   if (most - least > 1) return voters.toSorted((a, b) => a - b)[voters.length >> 1] ?? goal
   if (most > least) return goal >= most ? most : least
   return goal === least || !isSettled() ? least : least + Math.sign(goal - least)

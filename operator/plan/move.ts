@@ -20,7 +20,10 @@ import {
   wait,
 } from './world.ts'
 
-/** The fewest voters for a move, so that two disks still hold the data while one voter moves. */
+/**
+ * The minimum number of voters for a move, so that two disks still hold the data while one voter
+ * moves.
+ */
 const VOTERS_LEAST = 3
 
 /** Begins to move a voter. Followers move first, and the leader hands over before its turn. */
@@ -42,8 +45,9 @@ export const beginMove: Rule = ({ observed, gate }) => {
 }
 
 /**
- * Replaces the claims and the pod of a member that the configuration does not name. The log goes
- * first: a member erases data whose log is lost, but no log whose data is lost.
+ * Replaces the claims and the pod of a member that has left the configuration. The claim for
+ * transaction logs is deleted first. A member erases its data if its log volume is lost, but it
+ * doesn't erase its logs if its data volume is lost.
  */
 export const finishMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled) return undefined
@@ -62,7 +66,8 @@ export const finishMove: Rule = ({ observed, gate }) => {
       const message = `claim ${claim.name} is replaced: the StorageClass has changed`
       return { step: 'deleteClaim', claim, message }
     }
-    // A deletion cannot be undone, so this continues after another change of the spec.
+    // The deletion of a claim can't be undone, so finish the move even if the spec has changed
+    // again.
     const going = all.find(each => each.isDeleting && each.annotations?.[Annotation.movesTo])
     if (going === undefined) continue
     const pod = voterPods(observed).find(each => each.ordinal === ordinal && !each.isTerminating)
@@ -77,7 +82,7 @@ export const finishMove: Rule = ({ observed, gate }) => {
   return undefined
 }
 
-/** Runs after `beginMove`, and says why that has not begun. */
+/** Reports why a move hasn't begun. It runs after `beginMove`. */
 export const reportHeldMove: Rule = ({ observed }) => {
   const { missingClass, cluster } = observed
   const due = voterPods(observed).filter(pod => oldClaims(observed, pod.ordinal).length > 0)

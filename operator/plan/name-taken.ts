@@ -1,6 +1,6 @@
 /**
- * The operator does not touch an object that has a needed name but belongs to something else.
- * Applying would take it over, and deleting the cluster would delete it.
+ * Stops if an object has a name that the cluster needs but belongs to something else. Applying our
+ * manifest would take that object over, and deleting the cluster would then delete it.
  */
 import { KINDS } from '../api/kinds.ts'
 import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
@@ -27,8 +27,8 @@ export const nameTaken: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Reports the remaining name conflicts. It runs last, so that a Service or pool that a user adds to
- * a running ensemble doesn't delay the repair of a voter.
+ * Reports the remaining name conflicts. It runs among the last rules, so that a conflict over a
+ * Service or pool that a user adds to a running ensemble doesn't delay the repair of a voter.
  */
 export const otherNameTaken: Rule = ({ observed, desired }) =>
   reportTaken(observed, neededKeys(observed, desired), 'it is not changed')
@@ -67,7 +67,10 @@ export function allObjects(observed: Observed, desired: Desired): readonly Manif
   ]
 }
 
-/** The keys of all objects, with the operator's Secret and the claims of the StatefulSet. */
+/**
+ * The keys of all objects that the cluster needs, including the operator's Secret and the
+ * StatefulSet's claims.
+ */
 export function neededKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
   const { restore } = desired
   const restoring =

@@ -7,7 +7,8 @@ export type Shortage = 'nodes' | 'quota'
 
 /**
  * Recognises a shortage in a pod's problem, which Kubernetes reports only as text. Other causes,
- * such as a taint or a quota for storage, don't go away when another pod stops.
+ * such as a taint or a storage quota, don't count, because stopping another pod wouldn't help with
+ * them.
  */
 export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
   if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'
@@ -25,7 +26,8 @@ export function waitingForRoom(observed: Observed, set: string): readonly string
   const length = observed.sets.get(set)?.replicas ?? 0
   const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
   const isWaiting = (name: string): boolean => shortageIn(problemOf(observed, name)) !== undefined
-  // The StatefulSet controller gives up at the first refusal, so later pods have no event.
+  // The StatefulSet controller stops at the first pod that is refused, so the missing pods after it
+  // have no event, but are waiting too.
   const missing = all.filter(name => !observed.pods.some(pod => pod.name === name))
   const refused = missing.filter((_, i) => missing.slice(0, i).some(isWaiting))
   return all.filter(name => isWaiting(name) || refused.includes(name))
@@ -36,7 +38,10 @@ export function fixedReplicas({ spec }: ZkObservers): number {
   return Math.min(spec.replicas, spec.autoscaling?.minReplicas ?? spec.replicas)
 }
 
-/** How many observers must be ready. Those that the autoscaler has added may wait for room. */
+/**
+ * How many observers must be ready. Observers that the autoscaler has added don't count while they
+ * are waiting for room.
+ */
 export function expectedReplicas(observed: Observed, pool: ZkObservers): number {
   const waiting = waitingForRoom(observed, names.pool(pool.meta.name))
   return Math.max(fixedReplicas(pool), pool.spec.replicas - waiting.length)

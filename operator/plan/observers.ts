@@ -76,8 +76,8 @@ export const pools: Rule = ({ observed, desired }) => {
 }
 
 /**
- * From this utilization of the leader on, the amount of data that new observers may fetch at a time
- * is limited.
+ * If the leader's utilization is at least this high, the operator limits how much data new
+ * observers may fetch from it at a time.
  */
 const BUSY_LEADER_PERCENT = 50
 const TRANSFER_BYTES: number = 64 * 2 ** 20
@@ -85,7 +85,8 @@ const TRANSFER_BYTES: number = 64 * 2 ** 20
 /** How many observers may start at once, given that each fetches the whole tree from the leader. */
 function allowedStarts(observed: Observed, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
-  // A leader that does not answer may be the busiest of all, and a follower knows the size too.
+  // Assume that a leader that doesn't answer is busy. The tree's size can also come from a
+  // follower.
   const isBusy = (load?.utilizationPercent ?? 100) >= BUSY_LEADER_PERCENT
   const treeBytes = Math.max(1, ...observed.pods.map(pod => pod.answer?.load?.treeBytes ?? 0))
   if (!isBusy) return Number.POSITIVE_INFINITY
@@ -143,10 +144,12 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   }
   const leaving = gate.committed.members
     .filter(member => isPoolId(member.id) && !wanted.has(member.id))
-    // With `spec.firstId`, voters may have ids of a block that no pool gets.
+    // Keep the voters. With `spec.firstId`, their ids may lie in a block of pool ids, which no pool
+    // then gets.
     .filter(member => !isOfVoterSet(observed, member.id))
     .filter(member => {
-      // An observer that started as dynamic would become a follower once its entry is removed.
+      // Keep the entry while the pod has an outdated template. An observer that started with
+      // Dynamic membership would become a follower if its entry were removed.
       const pod = observed.pods.find(each => each.id === member.id)
       return pod === undefined || !isStale(observed, pod)
     })
@@ -165,7 +168,8 @@ function isOfVoterSet({ cluster }: Observed, id: number): boolean {
 }
 
 /**
- * Waits for the observers. Other rules don't, but the cluster doesn't match its spec without them.
+ * Waits until the observers are ready. The other rules don't wait for observers, but the cluster
+ * doesn't match its spec without them.
  */
 export const observersReady: Rule = ({ observed, desired }) => {
   for (const { pool } of desired.pools) {

@@ -7,14 +7,17 @@ import type { Observed } from '../ports/observed.ts'
 import { isOlder } from './versions.ts'
 import { listed, type Rule, refused } from './world.ts'
 
-/** A development build called itself 0.2.0 too, but lacks some fields of that release. */
+/**
+ * The version that we use for a development build that also called itself 0.2.0, but lacks some
+ * fields of that release.
+ */
 const EARLY_0_2 = '0.1.99'
 
 type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
 
 /**
- * The fields that depend on the members' image, with their values, by the first version that
- * supports them. The archiver runs that image too. Fields that only shape Kubernetes objects don't
+ * For each version of the members' image, the spec fields that it was the first to support, with
+ * their values. The archiver runs that image too. Fields that only affect Kubernetes objects don't
  * belong here.
  */
 const NEEDS: Readonly<Record<string, Fields>> = {

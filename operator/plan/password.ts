@@ -17,9 +17,10 @@ export function whenPasswordKnown(rule: Rule): Rule {
 }
 
 /**
- * Reports a deadlock over the password. Restarts wait until every voter is settled, but the broken
- * voter can only leave the configuration with the password. Without that voter, the leader may be
- * needed for the quorum, so an administrator decides when to restart it.
+ * Reports a deadlock over the password. The leader learns the new password only by restarting, but
+ * restarts wait until every voter is settled, and a broken voter can't be removed without the
+ * password. While that voter is down, restarting the leader may cost the quorum, so an
+ * administrator must decide when to do it.
  */
 export const passwordNeeded: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
@@ -47,7 +48,7 @@ export const passwordUnknown: Rule = ({ observed }) => {
 
 function unknownPasswordReason(observed: Observed): string | undefined {
   const leader = servingLeader(observed)
-  // An old leader has a log-in of its own.
+  // The operator logs in to an old ensemble's leader with separate credentials.
   if (leader === undefined || leader.old !== undefined) return undefined
   if (leader.credentialsUid === observed.credentialsUid) return undefined
   const until = 'refuses reconfigurations until it restarts (delete its pod)'

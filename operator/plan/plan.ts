@@ -96,7 +96,7 @@ function hasVoterSet(observed: Observed): boolean {
   return voterSetOf(observed) !== undefined
 }
 
-/** Reasons to change nothing at all. */
+/** The rules that may stop the operator from changing anything at all. */
 const HANDS_OFF: Rules = {
   deleting: always(deleting),
   paused: always(paused),
@@ -105,7 +105,7 @@ const HANDS_OFF: Rules = {
   beginMigration: always(beginMigration),
 }
 
-/** Disks and objects that members need before they start. */
+/** The rules that prepare the disks and objects which members need before they start. */
 const PREPARE: Rules = {
   credentials: always(credentials),
   certificates: outsideMigration(certificates, { skippable: hasMembers }),
@@ -122,7 +122,10 @@ const PREPARE: Rules = {
   awaitLogins: always(awaitLogins),
 }
 
-/** The voters' pods. After this phase the ensemble exists, and is not stopped. */
+/**
+ * The rules that create or stop the voters' pods. Later rules run only if the ensemble exists and
+ * isn't stopped.
+ */
 const CREATE: Rules = {
   stop: always(stop),
   voterSet: always(voterSet, { skippable: hasVoterSet }),
@@ -130,7 +133,10 @@ const CREATE: Rules = {
   markSet: always(markSet),
 }
 
-/** Services, observers and the archiver do not affect the quorum, so they wait for no voter. */
+/**
+ * The rules for Services, observers and the archiver. These don't affect the quorum, so they don't
+ * wait for any voter.
+ */
 const SERVE: Rules = {
   admitClients: always(admitClients, { skippable: hasVoterSet }),
   memberServices: always(memberServices, { skippable: hasVoterSet }),
@@ -140,7 +146,10 @@ const SERVE: Rules = {
   archiver: outsideMigration(archiver, { skippable: hasVoterSet }),
 }
 
-/** Steps that an ensemble needs to become settled, so they cannot wait until it is. */
+/**
+ * The rules that repair an ensemble. It may need them in order to become settled, so they can't
+ * wait until it is.
+ */
 const REPAIR: Rules = {
   awaitRestoredVoters: always(awaitRestoredVoters),
   recover: always(recover),
@@ -188,7 +197,10 @@ const CHANGE: Rules = {
   prune: always(prune),
 }
 
-/** Why the cluster differs from its spec although no step is left. These rules change nothing. */
+/**
+ * The rules that explain why the cluster differs from its spec although no step is left to take.
+ * They change nothing.
+ */
 const REPORT: Rules = {
   reportDeletedClaims: always(reportDeletedClaims),
   volumesGrown: always(volumesGrown),
@@ -212,7 +224,10 @@ const REPORT: Rules = {
   reportMigration: always(reportMigration),
 }
 
-/** The first rule that returns a step decides, and their order makes the changes safe. */
+/**
+ * All rules, in order. The first rule that returns a step decides, so the safety of the changes
+ * depends on this order.
+ */
 const RULES = [HANDS_OFF, PREPARE, CREATE, SERVE, REPAIR, SETTLE, CHANGE, REPORT].flatMap(phase =>
   Object.entries(phase),
 )

@@ -1,7 +1,7 @@
 /**
- * Removes old configurations that no pod mounts, and none would mount after `kubectl rollout
- * undo`. Such a rollback may start a voter with the old configuration before the operator
- * restores its template.
+ * Removes ConfigMaps with an old zoo.cfg that no pod mounts. It keeps those that a pod would mount
+ * after `kubectl rollout undo`, because a voter may start from the rolled-back template before the
+ * operator restores its own.
  */
 import type { Rule } from './world.ts'
 

@@ -1,6 +1,7 @@
 /**
- * `spec.rebalanceClients`: one rebalancing after each change of the pods. It isn't a step of the
- * plan, so it delays neither a repair nor Ready. `status.rebalance` is its only state.
+ * Implements `spec.rebalanceClients`, which spreads the clients evenly once after each change of
+ * the pods. Rebalancing isn't a step of the plan, so it delays neither a repair nor the condition
+ * Ready. `status.rebalance` is its only state.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -18,9 +19,9 @@ import { isStale, voterPods } from './world.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
-  /** The calls to make in this round, which `status` has already recorded. */
+  /** The requests to close connections in this round. `status` already counts this round. */
   readonly sheds?: readonly PodShed[]
-  /** True if the operator should count again soon. */
+  /** True if the operator should count the connections again soon. */
   readonly isActive?: boolean
 }
 
@@ -42,7 +43,8 @@ const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on th
 export function rebalancings(observed: Observed, plan: Plan): readonly Rebalancing[] | undefined {
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
-  // Observers that cannot start must not keep clients from those that have started.
+  // Don't wait for observers that can't start, or clients would never move to those that have
+  // started.
   const isQuiet =
     plan.step.step === 'settled' || ['observersReady', 'reportHeldObservers'].includes(plan.rule)
   const isSettled =
@@ -55,8 +57,8 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
 }
 
 /**
- * Whether the gate is closed only because an overloaded voter lags behind its leader. That is
- * exactly when clients must move.
+ * Whether the ensemble is unsettled only because an overloaded voter lags behind its leader.
+ * Rebalancing goes ahead then, because that is exactly when clients must move.
  */
 function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
   return (
@@ -84,7 +86,8 @@ function advance(
 ): Rebalancing {
   const { cluster, nowMs } = observed
   const { service } = group
-  // A container that restarts keeps its pod, but the pod becomes ready anew.
+  // Include the time of the last change of readiness. A restarted container keeps its pod's uid,
+  // but the pod becomes ready again.
   const starts = pods.map(({ uid, changedMs }) => `${uid} ${changedMs}`)
   const base = { service, podsHash: textHash(starts.sort().join()), time: formatTime(nowMs) }
   const waiting = { ...base, state: 'Waiting', message: WAITING }

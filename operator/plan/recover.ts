@@ -1,8 +1,10 @@
 /**
- * Where members cannot know which data is right, an administrator decides with `spec.recover`. Its
- * token is a hash of the disks that the status showed. A recovery gives its member a new identity,
- * which changes the token. So the operator needs no record of it, may crash at any time, and never
- * acts on a decision about other disks than the present ones.
+ * When the members can't tell whose data is right, an administrator chooses with `spec.recover`.
+ *
+ * That field must contain a token from the status, which is a hash of the state of the disks. A
+ * recovery gives the chosen member a new identity, which changes the token. So the operator needs
+ * no record of past recoveries, and can safely crash at any time. It also never acts on a decision
+ * that was made about a different state of the disks.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -40,7 +42,8 @@ export const recover: Rule = ({ observed }) => {
   if (asked === undefined || all.length === 0 || asked.token !== tokenOf(observed)) return undefined
   const named = all.find(pod => pod.name === asked.member)
   if (named === undefined) return undefined
-  // A follower may lack the newest acknowledged writes of its own ensemble.
+  // If the named member is serving, use its leader instead, because a follower may lack the newest
+  // acknowledged writes.
   const member = isServing(named)
     ? all.find(pod => pod.answer?.role === 'leader' && hasSameHistory(pod, named))
     : named
@@ -52,8 +55,9 @@ export const recover: Rule = ({ observed }) => {
 }
 
 /**
- * The voters after a recovery. Only those that run with data keep their vote, so that a quorum
- * exists at once. The others join again one by one. The result is undefined if all of them remain.
+ * The voters after a recovery. Only voters that are running and have data keep their vote, so that
+ * a quorum exists at once. The others join again one by one. Returns undefined if the voters don't
+ * change.
  */
 function votersAfter(member: Candidate, all: readonly Candidate[]): readonly PeerId[] | undefined {
   const { voters } = member.disk
@@ -80,7 +84,10 @@ export function splitDecision(observed: Observed): string | undefined {
   return remedy === undefined ? `${what}; ${choiceText(observed)}` : `${what}. ${remedy}`
 }
 
-/** Waits for an administrator's decision. It runs after the repairs that need none. */
+/**
+ * Waits for an administrator's decision. It runs after the repairs that the operator can make by
+ * itself.
+ */
 export const awaitDecision: Rule = ({ observed }) => {
   const decision = neededDecision(observed)
   return decision && refused(decision.reason, decision.message)
@@ -115,10 +122,11 @@ export function neededDecision(observed: Observed): Decision | undefined {
   return { reason: 'HistoriesDiffer', message: `${what}; ${choiceText(observed)}` }
 }
 
-/** Names the voters without their disks, if the others are no quorum. */
+/** Names the voters that have lost their disks, if the remaining voters aren't a quorum. */
 function lostQuorum(observed: Observed): string | undefined {
   if (!hasClaims(observed)) return undefined
-  // After a recovery, the start list names the former voters until a leader serves.
+  // After a recovery, use the voters on the recovered disk, because the stored list of servers
+  // names the former voters until a leader serves.
   const [recovered] = candidates(observed)
     .filter(({ disk }) => disk.epochRecovered > 0)
     .toSorted((a, b) => b.disk.epochRecovered - a.disk.epochRecovered)
@@ -127,14 +135,14 @@ function lostQuorum(observed: Observed): string | undefined {
     const claims = observed.claims.filter(claim => claim.id === id)
     return claims.length === 0 || claims.some(isUnmarked)
   })
-  // A cluster recreated over its disks does not know its voters yet.
+  // A cluster that was recreated with existing disks doesn't know its voters yet.
   if (voters.length === 0 || voters.length - lost.length >= quorumOf(voters.length))
     return undefined
   if (hasOldVoters(observed)) return 'the old voters are gone'
   return lostText(lost.map(id => ({ name: voterName(observed.cluster, id) })))
 }
 
-/** Lists each history, with the command that chooses it. */
+/** Lists each distinct version of the data, with the command that chooses it. */
 function choiceText(observed: Observed): string {
   const all = candidates(observed)
   const choices = all
@@ -146,8 +154,8 @@ function choiceText(observed: Observed): string {
 }
 
 /**
- * Whether two members have the same history. Members that serve differ only by the writes in
- * flight, unless the ensemble is split.
+ * Whether two members have the same transaction history. The zxids of serving members aren't
+ * compared, because they differ only by the writes in flight, unless the ensemble is split.
  */
 function hasSameHistory(a: Candidate, b: Candidate): boolean {
   return historyOf(a) === historyOf(b)
@@ -184,8 +192,8 @@ export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
 }
 
 /**
- * Whether a recovery is possible. It isn't while old members vote or lead, because their disks
- * would count too.
+ * Whether a recovery is possible. It isn't while the old members of a migration vote or lead,
+ * because their disks would have to be considered too.
  */
 function canRecover(observed: Observed): boolean {
   const { migration } = observed
@@ -208,12 +216,13 @@ function candidates(observed: Observed): readonly Candidate[] {
 }
 
 /**
- * Computes the token. The writes of a serving ensemble don't change it, and it includes a letter so
- * that YAML doesn't read it as a number.
+ * Computes the token for `spec.recover`. The writes of a serving ensemble don't change it. It
+ * starts with a letter, so that YAML doesn't read it as a number.
  *
- * The same disks can appear again, after absent members have served. So the token ends with the
- * generation in which it was first offered. A decision raises the generation: once it is outdated,
- * it stays so.
+ * The disks can look the same again later, after members that were absent have served in between.
+ * An old decision must not apply then, so the token ends with the ZkCluster's generation at the
+ * time it was first offered. Setting `spec.recover` raises the generation, so an outdated token
+ * never becomes valid again.
  */
 function tokenOf(observed: Observed): string {
   const { meta, status } = observed.cluster

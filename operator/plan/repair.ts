@@ -24,9 +24,9 @@ import {
 } from './world.ts'
 
 /**
- * Marks the claim of a serving voter. A voter that serves and votes has its data, even if its claim
- * is not marked: no listed voter starts on an empty disk. The operator missed the mark when the
- * voter joined.
+ * Marks the claims of a serving voter as initialized, in case the operator missed that when the
+ * voter joined. A voter that serves and votes must have its data, because a member that the
+ * configuration lists as a voter never starts on an empty disk.
  */
 export const markServing: Rule = ({ observed }) => {
   if (!hasClaims(observed)) return undefined
@@ -50,10 +50,10 @@ export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
 }
 
 /**
- * A voter that has lost its disk has forgotten what it acknowledged. If it voted with an empty
- * disk, committed writes could be lost. So the operator first removes it from the configuration;
- * then it starts empty and joins like a new member. Until then the member itself waits:
- * node/config/pod.ts starts no listed voter on an empty disk.
+ * Repairs a voter that has lost its disk. Such a voter has forgotten which writes it acknowledged.
+ * If it voted with an empty disk, committed writes could be lost. So the operator first removes it
+ * from the configuration; then it starts empty and joins like a new member. Until then the member
+ * itself waits: node/config/pod.ts starts no listed voter on an empty disk.
  */
 export const lostDisk: Rule = ({ observed }) => {
   const lost = lostDisks(observed)
@@ -105,7 +105,10 @@ export function deletedClaims(observed: Observed): string | undefined {
   return `deleted claims disappear when their voters stop: ${listed(deleted.map(each => each.name))}`
 }
 
-/** Runs after the restarts that give each voter a new disk, one at a time. */
+/**
+ * Reports deleted claims that are still in use. It runs after the rolling restart, which gives each
+ * affected voter a new disk.
+ */
 export const reportDeletedClaims: Rule = ({ observed }) => {
   const deleted = deletedClaims(observed)
   if (deleted === undefined) return undefined
@@ -116,9 +119,11 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Restarts a broken pod with an outdated template first. That loses nothing, and the newer
- * template may repair it. But not if the newer template has already broken another pod, or if a
- * pod is missing: then it is not proven to work. Runs before `lostDisk`, which waits until all
+ * Restarts a broken pod that has an outdated template, ahead of its turn. That costs nothing, and
+ * the newer template may repair the pod.
+ *
+ * The rule does nothing if a pod with the newer template is broken too, or if a pod is missing,
+ * because the template then isn't known to work. It runs before `lostDisk`, which waits until all
  * other members are settled.
  */
 export const restartUnreadyFirst: Rule = ({ observed }) => {
@@ -126,7 +131,7 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isTerminating)) return undefined
   if (voters.length < (voterSetOf(observed)?.replicas ?? 0)) return undefined
-  // Voters that lost their disk wait with any template.
+  // Ignore voters that have lost their disk. They wait whichever template they have.
   const waiting = new Set(lostDisks(observed))
   const isProven = voters
     .filter(pod => !isStale(observed, pod) && !waiting.has(pod))
@@ -146,15 +151,16 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
 }
 
 /**
- * The time within which a member that can follow a leader does so, unless it has a lot of data to
- * copy.
+ * How long a healthy member takes at most to follow a leader, unless it has a lot of data to copy.
  */
 const FOLLOWS_MS = 60_000
 
 /**
- * Whether a pod is broken enough to restart. A member that answers may only lack a quorum, and the
- * next quorum may need it. So without a leader it gets more time. An ephemeral disk is lost with
- * its pod: the others must serve without it, or it must be the only one.
+ * Whether a pod is broken enough to restart. A member that answers may only be waiting for a
+ * quorum, and the next quorum may need it, so it gets more time while there is no leader.
+ *
+ * With ephemeral storage, a restart loses the member's data. The pod is then restarted only if the
+ * others serve without it, or if it is the only voter.
  */
 function isBroken(observed: Observed, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod

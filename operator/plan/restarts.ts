@@ -1,7 +1,7 @@
 /**
- * Restarts on request. The pod template holds the time of the last request, so a later one makes
- * the pods outdated. Nothing else does: not removing the annotation, recreating the ZkCluster or
- * rolling back the template.
+ * Restarts on request. The pod template holds the time of the last request, so a later request
+ * makes the pods outdated. Removing the annotation, recreating the ZkCluster or rolling back the
+ * template doesn't cause a restart.
  */
 import { parseTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -21,7 +21,8 @@ export function restartAsked(observed: Observed): string | undefined {
 /** When `kubectl rollout restart` was last run for each StatefulSet. */
 export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
-  // Sets come last. If the times cannot be compared, a set is newer than its pods.
+  // StatefulSets come last, so that their value wins over that of their pods if the two can't be
+  // compared as times.
   const pods = observed.pods.map(({ set, restartedAt }) => ({ name: set, restartedAt }))
   for (const { name, restartedAt } of [...pods, ...observed.sets.values()]) {
     const latest = later(restarts.get(name), restartedAt)
@@ -31,8 +32,8 @@ export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
 }
 
 /**
- * Returns the later of two times. Users may also write text that isn't a time, in which case the
- * newer text wins.
+ * Returns the later of two times. Users may also write text that isn't a time, in which case `next`
+ * wins.
  */
 function later(known: string | undefined, next: string | undefined): string | undefined {
   if (next === undefined) return known

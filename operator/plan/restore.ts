@@ -3,8 +3,9 @@ import { restoredClaims } from '../desired/restored-claims.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
 /**
- * Creates the claims of the first voter, once, before any other object. Claim templates name no
- * snapshot, so a disk that is lost later comes back empty and never votes with old data.
+ * Creates the first voter's claims from the snapshot, once, before any other object. The claim
+ * templates don't name the snapshot, so a disk that is lost later comes back empty, and its member
+ * never votes with old data.
  */
 export const restore: Rule = ({ observed, desired }) => {
   const { cluster, claims } = observed
@@ -15,12 +16,14 @@ export const restore: Rule = ({ observed, desired }) => {
     const found = claims.find(claim => claim.name === manifest.metadata.name)
     return found?.restoredFrom !== from
   })
-  // The cluster was recreated over disks restored from this snapshot. They hold newer data.
+  // If no claim is missing, there is nothing to do. That includes a cluster that was recreated with
+  // disks restored from this snapshot, which hold newer data by now.
   const [first] = missing
   if (first === undefined) return undefined
   if (voterSetOf(observed) !== undefined) {
     if (isInitialized(observed)) return undefined
-    // A StatefulSet replaces a deleted claim by an empty one.
+    // This happens if the restored claim was deleted, because the StatefulSet replaces it with an
+    // empty one.
     const what = `claim ${first.manifest.metadata.name} does not come from the snapshot ${first.from}`
     const way = 'delete the ZkCluster and its claims, and apply it again'
     return refused('ClaimInTheWay', `${what}, and no member has data: ${way}`)
@@ -34,7 +37,8 @@ export const restore: Rule = ({ observed, desired }) => {
       `claim ${old.name} holds the data of an earlier cluster: ${way}`,
     )
   }
-  // The cluster existed and lost all its disks. An administrator must decide.
+  // The cluster existed before and has lost all its disks. Don't restore automatically, because an
+  // administrator must decide what to do.
   if (cluster.status.initialized === true) return undefined
   const from = missing.map(claim => claim.from).join(' and ')
   const message = `the first voter starts from the snapshot ${from}`

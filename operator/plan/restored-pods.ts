@@ -1,6 +1,7 @@
 /**
- * Velero fills a volume through the pod that it has restored. Such a pod looks outdated and broken,
- * but its replacement would start with a part of the files.
+ * Waits for voters whose volumes Velero is restoring. Velero fills a volume through the pod that it
+ * has restored. That pod looks outdated and broken, but if the operator replaced it, the new pod
+ * would start with only some of the files.
  */
 import type { ObservedPod } from '../ports/observed.ts'
 import { listed, type Rule, voterPods, wait } from './world.ts'
@@ -8,7 +9,8 @@ import { listed, type Rule, voterPods, wait } from './world.ts'
 export const awaitRestoredVoters: Rule = ({ observed }) => awaitRestore(voterPods(observed))
 
 /**
- * Waits for pods that are being restored. Observers delay restarts, but not the repair of a voter.
+ * Waits for all pods that are being restored, including observers. This rule runs later, so an
+ * observer delays restarts, but not the repair of a voter.
  */
 export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.pods)
 

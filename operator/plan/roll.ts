@@ -44,10 +44,13 @@ export const roll: Rule = ({ observed, gate }) => {
   return leader.old === undefined ? restartLeader(observed, leader) : undefined
 }
 
-/** Waits while a single voter runs the new template, so that a bad one stops only that voter. */
+/**
+ * Waits for `canarySeconds` after the first voter has got the new template, so that a bad template
+ * stops only that voter.
+ */
 function canaryOf(observed: Observed): Step | undefined {
   const { canarySeconds } = observed.cluster.spec.update
-  // If a node's clock is slightly ahead, the time below is negative.
+  // Check for 0 explicitly, because `canaryMs` is negative if the node's clock is slightly ahead.
   if (canarySeconds === 0) return undefined
   const [first, ...others] = voterPods(observed).filter(pod => !isStale(observed, pod))
   if (first === undefined || others.length > 0) return undefined
@@ -55,7 +58,10 @@ function canaryOf(observed: Observed): Step | undefined {
   return wait('Canary', `only ${first.name} runs the new template, for ${canarySeconds} s`)
 }
 
-/** Runs after `roll`, which finds no outdated pods until Kubernetes has seen the new template. */
+/**
+ * Waits until Kubernetes has seen the new template, because `roll` finds no outdated pods before
+ * that. It runs after `roll`.
+ */
 export const awaitTemplate: Rule = ({ observed }) => {
   const message = unseenTemplate(observed)
   return message === undefined ? undefined : wait('TemplateNotSeen', message)
@@ -79,7 +85,10 @@ function restart(observed: Observed, pod: ObservedPod): Step {
   return { step: 'restartPod', pod, growing, reason, message }
 }
 
-/** Prefers an up-to-date follower on a node that is not being drained. Otherwise any follower. */
+/**
+ * Chooses the next leader. It prefers an up-to-date follower on a node that isn't being drained,
+ * and otherwise takes any follower.
+ */
 export function successorOf(observed: Observed, leader: LeadingPod): ObservedPod | undefined {
   const followers = voterPods(observed).filter(
     pod => pod.id !== leader.id && isCommittedVoter(observed, pod.id) && pod.isReady,
@@ -107,9 +116,9 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
 }
 
 /**
- * Restarts pools in batches of `maxUnavailable`. An observer that fails stops all
- * further restarts. One that is only waiting for room says nothing about the new template, and
- * never delays the voters.
+ * Restarts pools in batches of `maxUnavailable`. An observer that fails stops all further restarts.
+ * An observer that is only waiting for room doesn't count as failed, because that says nothing
+ * about the new template. It never delays the voters.
  */
 function rollObservers(observed: Observed): Step | undefined {
   for (const resource of observed.pools) {
@@ -136,12 +145,13 @@ function rollObservers(observed: Observed): Step | undefined {
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
     const found = observed.sets.get(set)
-    // Without spare room, a larger pod would not start, and the pool would lose one after another.
+    // If there is no spare room, only restart pods whose replacement fits in their place. A larger
+    // pod wouldn't start, and the pool would lose one observer after another.
     const next =
       broken ??
       due.find(pod => waiting.length === 0 || fitsInPlaceOf(found?.footprint, pod.footprint))
     if (next === undefined && fresh.length === 0) continue
-    // Between the end of a pod and the creation of the next one, an observer is away too.
+    // Also count an observer as away between the deletion of its pod and the creation of the next.
     const replicas = Math.max(pods.length, found?.replicas ?? 0)
     const known = new Set([...pods.map(pod => pod.name), ...waiting])
     const missing = next === broken ? 0 : Math.max(0, replicas - known.size)

@@ -1,16 +1,19 @@
 /**
- * Voters come first: observers and the archiver must not keep a voter from running.
+ * Makes room for voters, because observers and the archiver must not keep a voter from running.
  *
- * While a voter has no node, pods that are waiting for room are withdrawn, so that they can't take
- * its place. Running pods are best left to the scheduler, which preempts exactly the right one if
- * the voters have a higher priority. The operator stops only those that the scheduler never would:
- * pods that use up a quota, and pods of at least the voter's priority on a node that the voter can
- * use. Autoscaled observers stop one by one, and the archiver stops last. All of them come back as
- * soon as the voter has a node, and wait for room themselves.
+ * While a voter has no node, other pods that are waiting for room are withdrawn, so that they can't
+ * take its place. Running pods are best left to the scheduler, which preempts exactly the right one
+ * if the voters have a higher priority. The operator stops only pods that the scheduler would never
+ * preempt: those that use up a quota, and those with at least the voter's priority on a node that
+ * the voter can use. Autoscaled observers stop one by one, and the archiver stops last. As soon as
+ * the voter has a node, all of these pods are created again, and wait for room themselves.
  *
- * Only the scheduler knows whether a pod fits, so this is an attempt that may fail. Then the pods
- * come back too: a voter that fits nowhere must not end the backups. `status.room` is the only
- * state. The rules `pools` and `archiver` apply its limits in the pass after they were recorded.
+ * Only the scheduler knows whether a pod fits, so an attempt to make room may fail. In that case
+ * the stopped pods are also created again. Otherwise a voter that fits nowhere would keep the
+ * archiver stopped, and there would be no more backups.
+ *
+ * `status.room` is the only state. It records limits for the number of pods, which the rules
+ * `pools` and `archiver` apply in the next reconciliation.
  */
 import { defined } from '../../lib/base/defined.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
@@ -25,10 +28,11 @@ import { fixedReplicas, problemOf, shortageIn, waitingForRoom } from './no-room.
 import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world.ts'
 
 /**
- * The pause before the next pod is stopped, because the scheduler's back-off is up to ten seconds.
+ * The pause before the next pod is stopped. It gives the scheduler, whose back-off is up to ten
+ * seconds, time to try the voter again.
  */
 const STEP_MS = 15_000
-/** How long a step may take if a pod is slow to stop, or if it is the last step. */
+/** The longer pause that applies if a pod is slow to stop, or if no other pod is left to stop. */
 const PATIENCE_MS = 60_000
 /** The pause after a failed attempt doubles each time, within these bounds. */
 const RETRY_MS = { first: 300_000, max: 6 * 3_600_000 } as const
@@ -40,7 +44,7 @@ interface WaitingVoter {
   readonly unscheduled: Unscheduled | undefined
 }
 
-/** An observer or the archiver. */
+/** A pod that competes with voters for room: an observer or the archiver. */
 interface Rival {
   readonly name: string
   readonly ordinal: number
@@ -51,11 +55,18 @@ interface Rival {
 /** The StatefulSet of a pool, or the Deployment of the archiver. */
 interface Workload {
   readonly name: string
-  /** The number of its pods, within the limit of the current attempt. */
+  /**
+   * The number of pods in the workload, capped by the limit of the current attempt to make room.
+   */
   readonly replicas: number
-  /** The number of its pods, without the last ones if they are waiting for room. */
+  /**
+   * Like `replicas`, but without the pods with the highest ordinals if those are waiting for room.
+   */
   readonly placed: number
-  /** Running pods with a lower ordinal are never stopped. */
+  /**
+   * The number of pods that the user always wants. Running pods with an ordinal below it are never
+   * stopped.
+   */
   readonly fixed: number
   readonly pods: readonly Rival[]
 }
@@ -68,8 +79,9 @@ export function roomLimit(observed: Observed, workload: string): number {
 }
 
 /**
- * The size of a pool that must not grow even after a failed attempt. Its next observer is part of
- * a fixed number, so it would never give the voter's place back.
+ * Returns the size at which a pool is held after an attempt to make room has failed, if any. The
+ * pool's next observer would be one of the fixed number that the operator never stops. If it took
+ * the room that the voter needs, the voter would never get that room back.
  */
 function heldReplicas(observed: Observed, workload: string): number | undefined {
   const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
@@ -141,8 +153,8 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
 }
 
 /**
- * The workloads in the order in which they give way. A dedicated pool comes later, because its
- * clients have no other members.
+ * Returns the workloads in the order in which their pods are stopped. Dedicated pools come after
+ * shared ones, because their clients can't use other members.
  */
 function workloadsOf(observed: Observed): readonly Workload[] {
   const pools = observed.pools
@@ -174,7 +186,10 @@ function limitOf({ name, placed }: Workload): RoomLimit {
   return { workload: name, replicas: placed }
 }
 
-/** The limits that stop one more pod. A StatefulSet also loses all pods with higher ordinals. */
+/**
+ * Returns the limits that stop one more pod. Limiting a StatefulSet also stops all its pods with
+ * higher ordinals.
+ */
 function nextStop(
   observed: Observed,
   voter: WaitingVoter,
@@ -205,7 +220,10 @@ function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolea
   return !needsOwnNode || !voterPods(observed).some(each => each.node === pod.node)
 }
 
-/** Says what happens for a voter without room, or which observers the user has to give up. */
+/**
+ * Reports that the operator is making room for a voter, or which observers the user would have to
+ * give up for it.
+ */
 export const awaitRoom: Rule = ({ observed }) => {
   const voter = waitingVoters(observed).find(each => shortageIn(each.problem) !== undefined)
   if (voter === undefined) return undefined

@@ -16,7 +16,8 @@ import {
 } from './demand.ts'
 
 /**
- * The messages contain no figures, because every change of a message causes a write of the status.
+ * Why a pool doesn't grow. The messages contain no figures, because every change of a message
+ * causes a write of the status.
  */
 export const OBSTACLES = {
   WriteHeavy:
@@ -46,11 +47,14 @@ export type Obstacle = keyof typeof OBSTACLES
 export const BUSY_PERCENT = 30
 const SATURATED_PERCENT = 90
 const SLOW_FLUSH_MS = 500
-/** A member with this much CPU pressure notices late that a flush has ended. */
+/**
+ * A member with this much CPU pressure is slow to notice that a flush has ended, so its flush times
+ * don't prove that its disk is slow.
+ */
 const STARVED_PERCENT = 50
 /**
- * If exempt clients send a larger share of the requests than this, moving all the others brings too
- * little relief.
+ * If the clients that `rebalanceExempt` keeps in place send more than this share of the requests,
+ * moving all other clients helps too little.
  */
 const EXEMPT_PERCENT_MAX = 75
 
@@ -95,21 +99,25 @@ function isWriteHeavy({ percent, writePercent }: Demand): boolean {
 }
 
 /**
- * Whether the last step was ineffective. A step must achieve a quarter of what its size promises,
- * unless the load has changed since.
+ * Whether the last scale-up had no effect. It must have raised the throughput or lowered the
+ * utilization by at least a quarter of the percentage by which the number of members grew. It isn't
+ * judged if the load has changed since.
  */
 function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
   const before = status.autoscaling?.baseline
   const now = demandOf(pods)
   if (before === undefined || now === undefined || size <= before.members) return false
   const gain = 1 + (size / before.members - 1) / 4
-  // A member that does not answer in time still serves reads.
+  // Extrapolate to members that didn't answer in time, because they still serve reads.
   const reads = (readsOf(pods) * pods.length) / loadsOf(pods).length
   const isSameLoad = reads > before.readsPerSecond / 2 && reads < before.readsPerSecond * gain
   return isSameLoad && now.percent * gain > before.utilizationPercent
 }
 
-/** Explains trouble that the targets deliberately ignore. Undefined if there is none. */
+/**
+ * Explains a high load or latency that the autoscaler deliberately doesn't react to. Returns
+ * undefined if there is none.
+ */
 export function otherTrouble(
   observed: Observed,
   group: ClientGroup,
@@ -127,7 +135,8 @@ export function otherTrouble(
   )
   if (busy.some(load => load.writePercent > load.utilizationPercent / 2)) return 'WriteHeavy'
   if (busy.some(hasHotClient)) return 'HotClient'
-  // A write waits for a quorum of disks, and a read waits for earlier writes of its session.
+  // Slow disks also delay reads. A write waits for a quorum of disks, and a read waits for the
+  // earlier writes of its session.
   const voters = loadsOf(observed.pods.filter(pod => pod.isVoter))
   const slow = voters
     .filter(load => (load.cpuPressurePercent ?? load.utilizationPercent) < STARVED_PERCENT)

@@ -17,7 +17,7 @@ export interface Need {
   readonly target: 'connections' | 'utilization' | 'latency'
   /** The number of replicas, which may be outside `minReplicas` and `maxReplicas`. */
   readonly replicas: number
-  /** A clause with the figure and its target. */
+  /** The reason for users, as a clause with the measured value and its target. */
   readonly why: string
   /** The load that more observers would have to relieve. */
   readonly demand?: Demand | undefined
@@ -28,7 +28,7 @@ export interface Need {
  * prevents flapping.
  */
 const SCALE_DOWN_SHARE = 0.85
-/** With this share of writes in the load, observers only add work for the leader. */
+/** If writes cause more than this share of the load, observers only add work for the leader. */
 const MOSTLY_WRITES = 0.8
 /** Below this fraction of the limit, latency no longer prevents a scale-down. */
 const LOW_LATENCY_SHARE = 0.5
@@ -52,7 +52,8 @@ function byUtilization(group: ClientGroup, pool: ZkObservers): Need | undefined 
   }
   const why = `utilization is ${Math.round(demand.percent)}%, and the target is ${target}%`
   const need = (replicas: number): Need => ({ target: 'utilization', replicas, why, demand })
-  // While a member restarts, the others carry its clients. That needs no further observer.
+  // While a member restarts, the others carry its clients. Count only serving members, so that this
+  // doesn't add an observer.
   const serving = group.pods.filter(pod => pod.isReady || pod.answer?.isServing === true).length
   const others = group.size - now
   if (exceeds(demand.percent, target)) {
@@ -86,7 +87,8 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
   if (target === undefined) return undefined
   const connections = connectionsOf(podsOf(group, pool))
   const why = `there are ${connections} connections, and the target is ${target} per observer`
-  // The last observer always has some clients. Whether it stays is up to `minReplicas`.
+  // The last observer always has some clients, so don't require it for those. `minReplicas` decides
+  // whether it stays.
   return {
     target: 'connections',
     replicas: connections > target ? Math.ceil(connections / target) : 0,

@@ -1,7 +1,8 @@
 /**
- * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. Adding it to
- * such a StatefulSet restarts the members, and a voter that shares its node may then fit nowhere.
- * So the anti-affinity is postponed until it is safe, and worth a restart.
+ * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. Adding the
+ * anti-affinity to such a StatefulSet restarts its members, and a voter that shares its node with
+ * another may then fit on no node. So the operator postpones the anti-affinity until it is safe,
+ * and worth a restart.
  */
 import { canonical, type Labels } from '../api/manifest.ts'
 import type { Placement } from '../api/types.ts'
@@ -43,13 +44,13 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
   const present = set ?? pods[0]
   if (affinity === undefined || present?.affinity === undefined) return false
   if (separationIn(present.affinity, group.selector) !== 'Off') return false
-  // A preference waits until the pods restart anyway.
+  // A preferred anti-affinity isn't worth a restart, so it waits until the pods restart anyway.
   if (separateNodes !== 'Required') {
     return present.image === image && canonical(present.affinity) === canonical(affinity)
   }
   const nodes = new Set(pods.flatMap(pod => pod.node ?? []))
   const isVoters = group.set === names.voters(observed.cluster.meta.name)
-  // The volumes of voters that have no pod right now may be on one node too.
+  // Also count voters that have no pod right now, because their volumes may share a node too.
   const needed = Math.max(
     pods.length,
     set?.replicas ?? 0,

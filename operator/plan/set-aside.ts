@@ -6,8 +6,8 @@ import type { Observed } from '../ports/observed.ts'
 import { voterSetOf } from './world.ts'
 
 /**
- * Lists the set-aside data. A voter that doesn't answer keeps its last report, because its disk
- * still holds the folders.
+ * Lists the folders into which members have moved data that the ensemble doesn't serve. For a voter
+ * that doesn't answer, its last report is kept, because its disk still holds the folders.
  */
 export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
   const set = voterSetOf(observed)

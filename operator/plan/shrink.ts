@@ -51,7 +51,8 @@ export function victim(
   observed: Observed,
 ): ObservedPod | { readonly id: number; readonly name: string } | undefined {
   const { committed, cluster } = observed
-  // While old members take part, the number of voters says nothing.
+  // During a migration, the voters may include old members, so their number can't be compared with
+  // the spec.
   if (committed === undefined || observed.migration !== undefined) return undefined
   const ids = votersOf(committed).map(member => member.id)
   const id = Math.max(...ids)
@@ -61,9 +62,7 @@ export function victim(
   return voterPods(observed).find(pod => pod.id === id) ?? { id, name }
 }
 
-/**
- * Removes a dead voter. It needn't be settled itself, as long as the others are settled without it.
- */
+/** Removes a surplus voter that is down. Only the other voters need to be settled for that. */
 export const shrinkDead: Rule = ({ observed }) => {
   const dead = victim(observed)
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
@@ -98,7 +97,8 @@ export const shrink: Rule = world => {
       step: 'passLead',
       from: leader,
       to: successorOf(observed, leader)?.id,
-      // It still votes: with two voters, there is no leader until it is back.
+      // If the hand-over fails, restart the leader only if its pod can start again. It is still a
+      // voter, so with two voters there is no leader until it is back.
       thenRestart: canStartAgain(world),
       message: `transferring leadership away from ${leader.name} before removing it`,
     }

@@ -5,7 +5,7 @@ import { isCommittedVoter, listed, voterPods } from './world.ts'
 export interface SharedPlace {
   readonly reason: 'SharedNode' | 'SharedZone'
   readonly text: string
-  /** False if the spec allows voters to be together there. */
+  /** False if the spec allows voters to share this node or zone. */
   readonly isUnwanted: boolean
 }
 

@@ -72,7 +72,8 @@ export function clusterStatus(
     ...defined({
       leader: leader?.name,
       version: versions.size === 1 ? version : undefined,
-      // The operator judges the next leader by this version (observe/leaders.ts).
+      // Keep the last known version, because the operator uses it to decide whether to trust the
+      // next leader (observe/leaders.ts).
       configVersion: committed ? hex(committed.version) : cluster.status.configVersion,
       dataSize: leastSize(observed, 'data'),
       logSize: leastSize(observed, 'log'),
@@ -144,8 +145,9 @@ function memberStatus(
     ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
-    // Followers show a new epoch only with its first write. Members are asked one after the other,
-    // so a follower may report a higher zxid than its leader.
+    // Lag is known only within one epoch, and followers report a new epoch only after its first
+    // write. Members are asked one after the other, so a follower may even report a higher zxid
+    // than its leader.
     ...(isSameEpoch ? { lag: Math.max(0, counterOf(lead.zxid) - counterOf(answer.zxid)) } : {}),
     version: answer.version,
   }
@@ -195,8 +197,8 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
 }
 
 /**
- * The condition Ready of a pool. It includes pending restarts, because tools that wait for Ready
- * after a change expect that.
+ * The condition Ready of a pool. A pool isn't Ready while its pods still have to restart, because
+ * tools that wait for Ready after a change expect the change to be complete.
  */
 function poolReadiness(
   observed: Observed,

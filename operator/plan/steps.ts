@@ -1,6 +1,6 @@
 /**
- * The possible next steps. Every step holds the uid or version that it was decided on, so it fails
- * without harm if the object has changed.
+ * The possible next steps. Every step includes the uid or version of the object that it is based
+ * on, so it fails harmlessly if that object has changed.
  */
 
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
@@ -22,7 +22,7 @@ export interface PodRef {
   readonly isReady: boolean
 }
 
-/** A call of `shed_connections`. It runs in addition to the step of a pass. */
+/** A call of `shed_connections`. A reconciliation makes such calls in addition to its one step. */
 export interface PodShed extends ShedRequest {
   readonly pod: string
   readonly address: string
@@ -79,8 +79,9 @@ type Action =
       readonly set: { readonly name: string; readonly uid: string } | undefined
     }
   /**
-   * Marks that the data on these disks is older than their member's removal. Without `version` the
-   * member still follows the ensemble, and its disk only stops counting as that of a voter.
+   * Marks the data on these disks as older than their member's removal from the ensemble. Without
+   * `version`, the member still follows the ensemble, and the step only stops its disk from
+   * counting as a voter's disk.
    */
   | { readonly step: 'markLeft'; readonly claims: readonly ClaimRef[]; readonly version?: bigint }
   | {
@@ -89,7 +90,9 @@ type Action =
       readonly growing?: readonly GrowingClaim[]
       readonly reason: RestartReason
     }
-  /** Hands over the leadership. With `thenRestart`, the leader restarts even if that fails. */
+  /**
+   * Hands over the leadership. With `thenRestart`, the leader is restarted if the hand-over fails.
+   */
   | {
       readonly step: 'passLead'
       readonly from: PodRef
@@ -105,14 +108,14 @@ type Action =
       readonly ifVersion: bigint
     }
   /**
-   * Makes the history of `member` that of the ensemble. If `voters` is undefined, they stay as they
-   * are.
+   * Makes the ensemble continue with the data of `member`. If `voters` is undefined, the voters
+   * stay the same.
    */
   | {
       readonly step: 'recover'
       readonly member: PodRef
       readonly voters: readonly PeerId[] | undefined
-      /** The member's own token for the state that was observed. */
+      /** The token with which the member identified the observed state of its disk. */
       readonly token: string | undefined
     }
   /** Changes the annotations of a claim. Null removes an annotation. */
@@ -128,7 +131,10 @@ type Action =
       readonly labels: Readonly<Record<string, string | null>>
       readonly annotations: Readonly<Record<string, string | null>>
     }
-  /** Removes the owner with which Kubernetes would delete the claim. */
+  /**
+   * Removes the claim's owner reference, so that Kubernetes doesn't delete the claim with its
+   * owner.
+   */
   | { readonly step: 'keepClaim'; readonly claim: ClaimRef }
   | { readonly step: 'deleteClaim'; readonly claim: ClaimRef }
   | {
@@ -142,7 +148,8 @@ type Action =
       readonly step: 'releasePods'
       readonly set: { readonly name: string; readonly uid: string }
       /**
-       * The set as it is now. If the API server refuses even that, it would refuse a new one too.
+       * The StatefulSet's current manifest, which is applied first as a test. If the API server
+       * refuses it, it would also refuse to recreate the set.
        */
       readonly present: Manifest
     }
@@ -161,7 +168,7 @@ type Action =
 
 export const SETTLED: Step = { step: 'settled', message: 'the ensemble matches its spec' }
 
-/** One word for the present state, for conditions. */
+/** A one-word description of a step, for the `reason` of a condition. */
 export function reasonOf(step: Step): string {
   if (step.step === 'wait' || step.step === 'refused') return step.reason
   return `${step.step.charAt(0).toUpperCase()}${step.step.slice(1)}`

@@ -44,8 +44,9 @@ export const stop: Rule = world => {
 }
 
 /**
- * Returns why the cluster must not stop. A deleted claim would disappear with its pod, and the
- * members of a migration may be the quorum of an ensemble that others use.
+ * Returns why the cluster must not stop now. A claim that was deleted would disappear as soon as
+ * its pod stops. During a migration, the new members may be the quorum of an ensemble that the old
+ * members' clients use.
  */
 function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
@@ -60,8 +61,8 @@ export const reportHeldStop: Rule = ({ observed }) => {
 }
 
 /**
- * Protects a claim before its pod stops, because Kubernetes applies a changed `whenDeleted` only to
- * claims that have a pod.
+ * Removes the owner of a stopped voter's claim if `whenDeleted` is Retain. The operator must do
+ * this itself, because Kubernetes applies a changed `whenDeleted` only to claims that have a pod.
  */
 function keepClaim({ cluster, claims }: Observed): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
@@ -74,12 +75,12 @@ function keepClaim({ cluster, claims }: Observed): Step | undefined {
 }
 
 /**
- * Scales the StatefulSets to zero. A pool keeps its own `replicas`, which an autoscaler or Git may
- * own.
+ * Scales the StatefulSets to zero. The `replicas` of a ZkObservers isn't changed, because an
+ * autoscaler or a GitOps tool may own it.
  */
 function scaleToZero({ observed, desired }: World): Step | undefined {
   const voters = voterSetOf(observed)
-  // A new StatefulSet adopts pods that have lost theirs, and stops them.
+  // If pods have lost their StatefulSet, create a new one, which adopts and stops them.
   const hasVoters = voters !== undefined || voterPods(observed).length > 0
   const sets = [
     ...desired.pools.map(pool => pool.set(0)),

@@ -1,6 +1,6 @@
 /**
- * Secrets for TLS and Kerberos that are missing. A pod does not start without the Secrets that it
- * mounts, so members keep their present settings until those of the spec exist.
+ * Detects missing Secrets for TLS and Kerberos. A pod can't start without the Secrets that it
+ * mounts, so members keep their current settings until the Secrets that the spec names exist.
  */
 import type { ClientTls } from '../api/types.ts'
 import type { Desired } from '../desired/desired.ts'
@@ -98,7 +98,10 @@ export const awaitSecrets: Rule = ({ observed, desired }) => {
   return isLate ? refused('SecretMissing', message) : wait('SecretMissing', message)
 }
 
-/** Whether a deleted pod would start again: from the operator's template, with all its Secrets. */
+/**
+ * Whether a deleted pod would start again. That requires the operator's own template, and all
+ * Secrets that it mounts.
+ */
 export function canStartAgain({ observed, desired }: World): boolean {
   const isOwn = voterSetOf(observed)?.isEdited !== true
   return isOwn && missingPodSecret(observed, desired) === undefined

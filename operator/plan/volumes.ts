@@ -27,8 +27,8 @@ import {
 const ONLINE_GROWTH_MS = 120_000
 
 /**
- * A claim that has requested more can't go back to exactly its volume's capacity, so it requests
- * this much more.
+ * Kubernetes doesn't let a claim lower its request to exactly its volume's capacity. To cancel an
+ * expansion, the claim requests this much more.
  */
 const LEAST_MORE_BYTES = 2 ** 20
 
@@ -36,10 +36,11 @@ const LEAST_MORE_BYTES = 2 ** 20
 const STARTS_MS = 60_000
 
 /**
- * Grows the claims. That stops no member, so this rule waits for none, and a full disk may be why a
- * voter is down. Claims of unready members grow first, all at once. The others follow one after
- * another, in case the driver fails. After a failure, only claims of voters that stay down are
- * tried.
+ * Grows the claims. This rule doesn't wait for any member, because growing stops none, and a full
+ * disk may be the reason why a voter is down.
+ *
+ * The claims of unready members grow first, all at once. The others follow one at a time, in case
+ * the storage driver fails. After a failure, only the claims of voters that stay down are tried.
  */
 export const growClaims: Rule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -54,7 +55,8 @@ export const growClaims: Rule = ({ observed }) => {
   )
   const isAway = (claim: ObservedClaim): boolean => away.has(claim.ordinal)
   for (const volume of claimedVolumes(observed.cluster.spec)) {
-    // The new claim of a voter that moves has the new size. Its old class may allow no growth.
+    // Skip claims that are moving to another StorageClass. Their replacements get the new size, and
+    // the old class may not allow expansion.
     const claims = boundClaims(observed, volume.name).filter(claim => !isMoving(observed, claim))
     for (const claim of claims) {
       const size = lowered(claim, volume)
@@ -64,7 +66,8 @@ export const growClaims: Rule = ({ observed }) => {
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
-    // A claim that was lowered requests its size again before the next one.
+    // A claim whose request was lowered is raised to the spec's size again before another claim
+    // starts to grow.
     const next =
       small.find(isAway) ??
       small.find(claim => isGrowing(observed, claim)) ??
@@ -77,9 +80,10 @@ export const growClaims: Rule = ({ observed }) => {
 }
 
 /**
- * The size to request if the spec withdrew a size that the claim has not reached. Otherwise the
- * volume would still grow once there is space. A size that a user requested on the claim itself
- * stays, unless it fails. Undefined if nothing has to be lowered.
+ * Returns a lower size to request if the user has reduced the spec's size before the claim reached
+ * it. Otherwise the volume would still grow once there is space. A size that a user requested
+ * directly on the claim is kept, unless the expansion fails. Returns undefined if nothing has to be
+ * lowered.
  */
 function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefined {
   const { requested, capacityBytes = 0, askedFor, growthError } = claim
@@ -91,8 +95,8 @@ function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefi
 }
 
 /**
- * If the driver cannot grow a mounted file system, the pod has to restart. This rule
- * restarts pods whose member does not run: they lose nothing, and may lack disk space. The
+ * Restarts a pod whose file system can't grow while it is mounted. This rule only handles members
+ * that aren't serving, because restarting them costs nothing and they may be out of disk space. The
  * others wait for `roll`.
  */
 export const restartToGrow: Rule = ({ observed }) => {
@@ -103,7 +107,7 @@ export const restartToGrow: Rule = ({ observed }) => {
     each =>
       !each.isReady &&
       each.answer?.isServing !== true &&
-      // It may have started just now, and be about to grow.
+      // The pod may have only just started, and its file system may be about to grow.
       observed.nowMs - each.changedMs >= ONLINE_GROWTH_MS &&
       growsAtStart(observed, each),
   )
@@ -117,9 +121,11 @@ export const restartToGrow: Rule = ({ observed }) => {
 export const recreateSet: Rule = ({ observed, desired, gate }) => {
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled) return undefined
-  // The API server refused the new template, so a deleted set could not be created again.
+  // The API server has refused the new template, so the set couldn't be recreated after deleting
+  // it.
   if (hasOldTemplate(observed, desired)) return undefined
-  // `renewClaimTemplates` has a reason to wait.
+  // If other settings of the claim templates are outdated too, `renewClaimTemplates` is waiting for
+  // a reason, so don't recreate the set here.
   if (isTemplateOld(observed)) return undefined
   for (const volume of claimedVolumes(observed.cluster.spec)) {
     const template = set.claimSizes.get(volume.name)
@@ -154,7 +160,8 @@ export const volumesGrown: Rule = ({ observed }) => {
 /** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
 export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
-    // Kubelets keep trying after the spec has withdrawn the size.
+    // Also report a claim that blocks its mount, because the kubelet keeps trying to grow it even
+    // after the spec's size was lowered.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
     const message = isTried ? stuckReason(observed, claim) : undefined
     return message === undefined ? [] : [{ claim, message }]
@@ -174,7 +181,7 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
   const { update } = observed.cluster.spec
   const pod = voterPods(observed).find(each => each.ordinal === claim.ordinal)
   const isPending = claim.resizePendingSinceMs !== undefined
-  // The restart is still to come, and may solve it.
+  // Don't report the error yet if a restart is still to come, because that may solve it.
   const isHelpNear =
     isPending && update.strategy !== 'OnDelete' && !wasRestarted(claim, pod) && !blocksMount(claim)
   if (claim.growthError !== undefined && !isHelpNear) return claim.growthError
@@ -187,9 +194,9 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
 }
 
 /**
- * Since when a claim has been growing. Each claim has its own time, because claims grow one after
- * another. If a user requested the size on the claim itself, only the condition StorageHealthy
- * shows a time.
+ * Returns when a claim began to grow. Each claim records its own time, because claims grow one
+ * after another. If a user requested the size directly on the claim, the only time available is
+ * that of the condition StorageHealthy.
  */
 function growingSinceMs(
   observed: Observed,
@@ -236,12 +243,16 @@ export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean 
   return capacityBytes < bytes(requested) && capacityBytes < bytes(size)
 }
 
-/** Whether a file system of this pod grows only at a restart. Each size is tried once. */
+/**
+ * Whether the pod must restart so that one of its file systems can grow. The operator tries one
+ * restart for each requested size.
+ */
 export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
   return growingClaims(observed, pod).some(claim => {
     const pendingMs = claim.resizePendingSinceMs
     if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
-    // After an error, each retry of Kubernetes resets this time.
+    // After an error, each retry by Kubernetes resets `pendingMs`, so also use the time when the
+    // claim began to grow.
     const isTried = claim.growthError !== undefined
     const sinceMs = Math.min(pendingMs, (isTried && growingSinceMs(observed, claim)) || pendingMs)
     return observed.nowMs - sinceMs >= ONLINE_GROWTH_MS
@@ -249,9 +260,10 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
 }
 
 /**
- * Why the next pod could not mount a volume, or undefined if it could. A kubelet grows the file
- * system first, and as long as the driver refuses that, it starts no pod. The exception is
- * FailedPrecondition, with which a driver asks for a restart.
+ * Returns why a replacement for this pod couldn't mount its volume, or undefined if it could. The
+ * kubelet grows the file system before it starts a pod, so no pod starts while the driver refuses
+ * to grow it. The exception is the error FailedPrecondition, with which a driver asks for a
+ * restart.
  */
 export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
   const claims = pod.isVoter ? claimsOf(observed, pod.ordinal) : []
@@ -273,8 +285,9 @@ export function growingClaims(observed: Observed, pod: ObservedPod): readonly Ob
 }
 
 /**
- * Whether the pod was already restarted for this size. Kubernetes reports that the file system
- * waits for a restart even if the driver refused to grow it, and repeats that from time to time.
+ * Whether the pod was already restarted for this size. The claim's conditions can't tell.
+ * Kubernetes keeps reporting that the file system is waiting for a restart, even if the driver has
+ * refused to grow it.
  */
 function wasRestarted(
   { restartedFor, requested }: ObservedClaim,

@@ -1,4 +1,7 @@
-/** What the rules decide on: observations, desired objects, and the gate that follows from both. */
+/**
+ * The input of the rules: the observation, the desired objects, and whether the ensemble is settled
+ * (`gate`).
+ */
 import { type Member, memberOf, parseMembership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
@@ -85,7 +88,10 @@ export function isCommittedVoter(observed: Observed, id: PeerId): boolean {
   return committedMember(observed, id)?.role === 'participant'
 }
 
-/** The present voters. Without a leader, they come from the start list. */
+/**
+ * The current voters. Without a leader, they come from the list of servers in the ensemble's
+ * ConfigMap.
+ */
 export function knownVoters({ committed, startList, migration }: Observed): readonly Member[] {
   return votersOf(committed ?? parseMembership(startList ?? migration?.knownList ?? '', true))
 }
@@ -100,7 +106,7 @@ export function hasOldVoters(observed: Observed): boolean {
   )
 }
 
-/** A pod that should vote and is not a voter yet. There is one at a time. */
+/** Returns the next pod that should become a voter. Pods join one at a time. */
 export function joinerOf(observed: Observed): ObservedPod | undefined {
   const { voters } = observed.cluster.spec
   return voterPods(observed).find(
@@ -112,7 +118,10 @@ export function claimsOf(observed: Observed, ordinal: number): readonly Observed
   return observed.claims.filter(claim => claim.ordinal === ordinal)
 }
 
-/** The mark for claims whose voters have to move under this spec, such as `data=fast,log=`. */
+/**
+ * The spec's StorageClasses in the form in which the annotation `movesTo` lists them, such as
+ * `data=fast,log=`.
+ */
 export function wantedClasses({ cluster }: Observed): string {
   const volumes = claimedVolumes(cluster.spec)
   return volumes.map(each => `${each.name}=${each.storageClassName ?? ''}`).join(',')
@@ -144,8 +153,9 @@ export function isInitialized(observed: Observed): boolean {
 }
 
 /**
- * A new ensemble starts from a snapshot or a backup with a single voter. The others join it empty,
- * so they cannot outvote the only member with data.
+ * Whether a new ensemble is being restored from a snapshot or a backup. It then starts with a
+ * single voter. The other voters join later with empty disks, so that they can't outvote the only
+ * member that has data.
  */
 export function isRestoring(observed: Observed): boolean {
   if (isInitialized(observed)) return false
@@ -159,9 +169,10 @@ export function hasClaims(observed: Observed): boolean {
 }
 
 /**
- * Returns what owns the name of an object that the operator applies. That is this cluster (or no
- * object), an earlier cluster or pool of the same name, whose objects Kubernetes will delete, or
- * something else.
+ * Returns who owns the existing object with this name:
+ * - `own`: this cluster owns it, or it doesn't exist.
+ * - `earlier`: an earlier cluster or pool with the same name owns it, so Kubernetes will delete it.
+ * - `other`: it belongs to something else.
  */
 export function holderOf(
   { cluster, pools, objects, sameNamed }: Observed,
@@ -171,8 +182,7 @@ export function holderOf(
   const found = objects.get(key) ?? sameNamed.get(key)
   if (found === undefined) return 'own'
   const { controllerUid, controller, isManaged } = found
-  // Objects that an earlier cluster left without an owner (--cascade=orphan)
-  // continue with this one.
+  // This cluster takes over objects that an earlier one left without an owner (--cascade=orphan).
   if (controllerUid === undefined) return isManaged ? 'own' : 'other'
   const owners = pools.map(({ meta }) => ({ kind: 'ZkObservers', ...meta }))
   const all = [{ kind: 'ZkCluster', ...cluster.meta }, ...owners]
@@ -231,7 +241,7 @@ export function refusedPod(observed: Observed, set: ObservedStatefulSet): string
     const name = podName(set.name, ordinal)
     const message = refusedPods.get(name)
     if (message === undefined || pods.some(pod => pod.name === name)) continue
-    // The event outlasts the claim that it names.
+    // Ignore an event about a claim that was being deleted, once that claim is gone.
     const isOver = !claimsOf(observed, ordinal).some(claim => claim.isDeleting)
     if (isOver && message.includes('is being deleted')) continue
     return `${name} cannot be created: ${message}`
@@ -253,7 +263,10 @@ export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): 
   return { step: 'apply', objects, message: `applying ${what}` }
 }
 
-/** Returns a reconfiguration of exactly the configuration that the gate has checked. */
+/**
+ * Returns a reconfiguration that succeeds only if the configuration is still the one that the gate
+ * has checked.
+ */
 export function reconfig(
   { leader, committed }: OpenGate,
   { joining = [], leaving = [] }: Partial<Pick<Reconfiguration, 'joining' | 'leaving'>>,

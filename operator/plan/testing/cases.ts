@@ -1,4 +1,7 @@
-/** Tables of decisions. Each row changes details of a healthy cluster, in which zk-0 leads. */
+/**
+ * Helpers for table-driven tests of the planner. Each row changes details of a healthy cluster, in
+ * which zk-0 is the leader.
+ */
 
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { isObject } from '../../api/defaults.ts'
@@ -46,7 +49,10 @@ export const HEALTHY: Observed = {
 
 export const NOTHING = undefined
 
-/** Each row has the expected result, and then the edits that it makes after those of `common`. */
+/**
+ * Checks a table of cases. Each row has the expected result, followed by edits that are applied
+ * after those in `common`.
+ */
 export function assertCases(
   judge: (observed: Observed) => unknown,
   common: readonly Edit[],
@@ -142,7 +148,7 @@ export function meta(change: Partial<ObjectMeta>): Edit {
   return cluster(before => ({ meta: { ...before.meta, ...change } }))
 }
 
-/** A place in the list of pods or claims. Observers come after the three voters. */
+/** An index into the list of pods or claims. Observers come after the three voters. */
 type Which = number | 'all'
 
 export function edited<T>(items: readonly T[], which: Which, change: (item: T) => Partial<T>): T[] {
@@ -251,7 +257,7 @@ export function config(voters: readonly number[], observers: readonly number[] =
   return all(seen({ committed: parseMembership(membership, true) }), answer('all', { membership }))
 }
 
-/** The operator has applied all objects for the edits so far. */
+/** Simulates that the operator has applied all objects for the edits so far. */
 export const APPLIED: Edit = observed => {
   const edits = allObjects(observed, desire(inputOf(observed))).map(each =>
     object(`${each.kind}/${each.metadata.name}`, {
@@ -261,7 +267,7 @@ export const APPLIED: Edit = observed => {
   return all(...edits)(observed)
 }
 
-/** A new ZkCluster over the claims of an earlier one. */
+/** Simulates a new ZkCluster that finds the claims of an earlier one. */
 export const NO_MEMBERS: Edit = all(
   seen({
     pods: [],
