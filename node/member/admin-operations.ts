@@ -10,7 +10,7 @@ type Parts = Pick<EnsembleParts, 'peer' | 'pipeline' | 'disk' | 'input'>
 interface AdminOptions {
   readonly clock: Clock
   readonly freshId: () => bigint
-  /** Resolves when the configuration in force is in its files. */
+  /** Resolves when the configuration in force has been written to the configuration files. */
   readonly configWritten: () => Promise<void>
 }
 
@@ -26,8 +26,8 @@ export class AdminOperations {
   }
 
   /**
-   * Makes this member's data the chosen history, as an administrator has decided. Resolves when
-   * that is durable, or with the reason why it isn't possible.
+   * Makes this member's data the chosen history, as an administrator has decided. Resolves to
+   * undefined once the recovery is durable, or to the reason why it isn't possible.
    */
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     const { clock, freshId } = this.#options

@@ -18,13 +18,16 @@ import { closeRestoredSessions } from './restored-sessions.ts'
 
 /** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
 const READ_ONLY_GRACE_MS = 2000
-/** How long clients wait for an election. A successful one takes about a fifth of that. */
+/**
+ * How long clients wait for an election. A successful election takes about a fifth of this time.
+ */
 const ELECTION_WAIT_MS = 1000
 /** Clients wait this long for the next role, including hand-over, elections and synchronisation. */
 const ROLE_WAIT_MS = 4000
 /**
- * New connections wait until this long after the loss of the leader, and twice as long if another
- * leader has been elected by then. Clients allow a second or more for a connection attempt.
+ * After the leader is lost, new connections are held for this long, or twice as long if another
+ * leader has been elected by then. That is safe because clients allow a second or more for a
+ * connection attempt.
  */
 const CONNECT_WAIT_MS = 500
 /**
@@ -33,8 +36,8 @@ const CONNECT_WAIT_MS = 500
  */
 const LEASE_WAIT_TICKS = 0.25
 /**
- * How long clients may stay for the election that follows when a learner leaves a silent leader at
- * the end of its lease.
+ * When a learner's lease ends and its leader is silent, the learner leaves that leader and an
+ * election follows. Clients may stay connected for this many ticks during that election.
  */
 const SILENT_LEADER_WAIT_TICKS = 1.5
 
@@ -101,8 +104,9 @@ export class ClientService {
     this.endReadOnly(reason)
     if (this.#expectsQuickElection) this.#holdConnects()
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
-      // A learner leaves an unreachable leader before syncLimit. Its clients must not suffer from
-      // that, because the network may return, and no other member may serve yet.
+      // Keep serving the connected clients. A learner leaves an unreachable leader before syncLimit
+      // has passed, but the network may come back, and there may be no other member that could
+      // serve these clients yet.
       this.#state = 'lingering'
       this.#pipeline.isServing = false
     } else if (this.#state !== 'lingering') this.#suspend()
@@ -165,8 +169,9 @@ export class ClientService {
   }
 
   /**
-   * Whether this member has just lost a leader that it was in contact with. A member that starts,
-   * stops, is cut off or has lost its followers sends new clients on to other members at once.
+   * Whether this member has just lost a leader that it was in contact with. That is false for a
+   * member that is starting, stopping or cut off, and for a leader that has lost its followers.
+   * Those send new clients on to other members at once.
    */
   get #expectsQuickElection(): boolean {
     const { isServing, role } = this.#pipeline
@@ -235,8 +240,8 @@ export class ClientService {
   }
 
   /**
-   * Closes the affected connections. Merely falling silent isn't enough, because some clients
-   * wouldn't notice.
+   * Closes the affected connections. It isn't enough to stop answering, because some clients
+   * wouldn't notice that.
    */
   #disconnect(reason: string, isAffected: (connection: Connection) => boolean = () => true): void {
     const { connections, ports } = this.#pipeline
@@ -253,7 +258,8 @@ export class ClientService {
     this.#wait('readOnly', Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
       const { role, phase, lastLogged, question, hasHole } = this.#peer.describe()
       if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
-      // Without its log, the member's tree may be far older than what clients have seen, or empty.
+      // If a part of the transaction log is missing, the member's tree may be empty, or far older
+      // than what clients have seen.
       if (hasHole) return
       // Don't serve reads during a conflict, because the ensemble has a different tree.
       if (question !== undefined && question.kind !== 'data is lost') return
@@ -264,7 +270,8 @@ export class ClientService {
       this.stop()
       abandon(pipeline, 'serving read-only from now on')
       assume(pipeline, 'readOnly')
-      // Clients are told that this member is read-only, and rely on no session meanwhile.
+      // Serve without a lease. Clients are told that this member is read-only, so they don't rely
+      // on their sessions in the meantime.
       pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false)
       startServing(pipeline)
       const zxid = hex(pipeline.database.lastZxid)

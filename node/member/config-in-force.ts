@@ -25,7 +25,7 @@ export function useConfig(pipeline: Pipeline, membership: Membership, isObserver
 
 /**
  * Returns one member's share of the limit. Every voter forwards its clients' requests to the
- * leader, so the other voters divide the limit.
+ * leader, so the limit is divided among the followers.
  */
 function shareOf(limit: number, voters: number): number {
   return voters > 2 ? Math.max(1, Math.floor(limit / (voters - 1))) : limit

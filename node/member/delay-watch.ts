@@ -15,11 +15,14 @@ import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measur
 import type { Peer, PeerDescription } from '../zab/peer.ts'
 
 /**
- * A member that has handed over for being slow isn't chosen again for this long. If the load was
- * the real cause, the leadership therefore doesn't move back and forth.
+ * A member that has handed over for being slow isn't chosen as a successor for this long.
+ * Otherwise, if the load was the real cause, the leadership would move back and forth.
  */
 const YIELDED_MS = 3_600_000
-/** A hand-over that has failed is tried again after this time, plus the time that it may take. */
+/**
+ * A hand-over that has failed is tried again after this time, plus the extra time that its
+ * successor was given.
+ */
 const RETRY_MS = 2000
 /**
  * The extra time for a successor, in round trips: its answers cross the slow link several times.
@@ -90,8 +93,9 @@ export class DelayWatch {
   }
 
   /**
-   * Stops accepting test connections on the quorum port. That port is needed for leading, and
-   * Apache's learners must not find it half open.
+   * Stops accepting test connections on the quorum port. The member needs that port if it becomes
+   * the leader, and Apache's learners must not reach a port that only accepts connections to close
+   * them.
    */
   onRoleChange(): void {
     this.#options.network.answerChecks(false)
@@ -104,7 +108,10 @@ export class DelayWatch {
     return { reports, writeMs, findings: [...this.#findings.lasting.values()] }
   }
 
-  /** The part of a log write's duration that pauses of the process can explain. */
+  /**
+   * How much of the duration of a transaction log write can be explained by pauses of the process,
+   * rather than by the disk.
+   */
   get excusedWriteMs(): number {
     const { clock, me } = this.#options
     const nowMs = clock.monotonicMs()
@@ -146,7 +153,10 @@ export class DelayWatch {
     if (percentage !== undefined) moveClients(percentage)
   }
 
-  /** Logs findings that begin or end. Only the leader and the member that a finding names do so. */
+  /**
+   * Logs findings that begin or end. A finding is logged only by the leader and by the member that
+   * it names.
+   */
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options
     const before = this.#findings.lasting

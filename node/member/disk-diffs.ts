@@ -1,4 +1,7 @@
-/** The log on disk, read in slices for learners that are far behind (node/zab/leader-sync.ts). */
+/**
+ * Reads the transaction log from disk in slices, for learners that are far behind
+ * (node/zab/leader-sync.ts).
+ */
 import type { Timers } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { feedLimit, LogCursor } from '../storage/log-cursor.ts'
@@ -14,14 +17,13 @@ interface DiskDiffsOptions {
   readonly snapshotSizeFactor: number
   readonly treeBytes: () => number
   /**
-   * Returns the bytes of a link that the operating system hasn't accepted yet, or undefined if the
-   * link is closed.
+   * Returns how many bytes are queued for sending on a link, or undefined if the link is closed.
    */
   readonly queuedBytes: (link: LinkId) => number | undefined
   readonly answer: (token: number, slice: LogSlice | undefined) => void
 }
 
-/** While more than this waits on a link, the log is not read for it. */
+/** The transaction log isn't read for a link while more than this many bytes are queued on it. */
 const QUEUED_MAX_BYTES: number = 1 << 20
 const WAIT_MS = 2
 
@@ -35,8 +37,8 @@ export class DiskDiffs {
   readonly #timers: Timers
   readonly #feeds = new Map<LinkId, OpenFeed>()
   /**
-   * The point after which the log is unreadable. A learner that has nothing newer would run into
-   * the same damage or gap.
+   * The zxid after which the transaction log is damaged or has a gap. A learner whose history ends
+   * at or before this zxid would run into the same problem.
    */
   #brokenAfter: Zxid = NO_ZXID
 

@@ -1,6 +1,7 @@
 /**
- * Carries out what consensus asks of the disk, in order: appends, steps that must be durable one
- * after the other, and the settling between two roles (node/zab/effects.ts).
+ * Carries out the disk operations that consensus asks for, in order (node/zab/effects.ts). These
+ * are appends to the transaction log, steps that must become durable one after the other, and
+ * settling, which brings disk and memory into agreement between two roles.
  */
 import { InvariantError, invariant, unreachable } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -38,8 +39,7 @@ export interface DiskTaskEvents {
   /** Delivers a slice of the log for a learner, or undefined if the log can't provide it. */
   logRead(token: number, slice: LogSlice | undefined): void
   /**
-   * Returns the bytes of a link that the operating system hasn't accepted yet, or undefined if the
-   * link is closed.
+   * Returns how many bytes are queued for sending on a link, or undefined if the link is closed.
    */
   queuedBytes(link: LinkId): number | undefined
   settled(generation: number, state: DurableState): void
@@ -59,7 +59,7 @@ interface DiskTasksOptions {
    * (`LogWriterOptions`).
    */
   readonly reclaimSpace?: () => Promise<boolean>
-  /** Stores a proposed configuration. Rejects if it could be missing after a restart. */
+  /** Stores a proposed configuration. Rejects unless it is certain to survive a restart. */
   readonly writeNextConfig: (membership: Membership) => Promise<void>
   readonly events: DiskTaskEvents
   /** The memory for transactions that are kept for learners (`MemoryShares.bufferBytes`). */
@@ -86,12 +86,15 @@ export interface Ack {
 /** Entries of a synchronisation that are appended in one turn. */
 const APPEND_SLICE_COUNT = 2000
 /**
- * A smaller tree is never released to make room for an incoming one, because it would have to be
- * reloaded if that doesn't arrive.
+ * A tree smaller than this is never released to make room for an incoming snapshot. If the snapshot
+ * didn't arrive, the tree would have to be reloaded from disk.
  */
 const SMALL_TREE_BYTES: number = 8 << 20
 
-/** After these steps the history on disk is that of a leader, or this member leads with it. */
+/**
+ * After any of these steps, the history on disk either comes from a leader, or is the one with
+ * which this member leads.
+ */
 const SYNCHRONISED_STEPS: ReadonlySet<Step['step']> = new Set([
   'truncate',
   'install',
@@ -110,7 +113,7 @@ interface Awaited {
 
 export class DiskTasks {
   readonly #options: DiskTasksOptions
-  /** The log, read for learners. */
+  /** Reads the transaction log for learners. */
   readonly diffs: DiskDiffs
   #database: Database
   #log: LogWriter | undefined = undefined
@@ -129,11 +132,11 @@ export class DiskTasks {
   /** The last known commit, which is recorded once it is durable. */
   #toRemember: readonly [Zxid, Lineage | undefined] | undefined = undefined
   /**
-   * True if the log couldn't be truncated. Later requests rely on a history that this disk doesn't
-   * have, so nothing is written until the role has ended.
+   * True if the log couldn't be truncated. Later requests from consensus rely on a history that
+   * this disk doesn't have, so nothing is written until the role has ended.
    */
   #isCutRefused = false
-  /** A snapshot that arrives or has arrived, and is not in use yet. */
+  /** A snapshot that is being received or has been received, and isn't in use yet. */
   staged: Database | undefined = undefined
 
   constructor(options: DiskTasksOptions, state: DiskState) {
@@ -160,8 +163,9 @@ export class DiskTasks {
   }
 
   /**
-   * Whether the log's current batch is full. The log copies entries into a buffer that doubles, so
-   * a backlog must be fed to it in parts.
+   * Whether the log's current batch is full. The log writer copies entries into a buffer that
+   * doubles whenever it is full. A backlog must be appended in parts, or that buffer would grow too
+   * large.
    */
   get #isBatchFull(): boolean {
     return (this.#log?.pendingBytes ?? 0) > this.#options.bufferBytes / 2
@@ -182,8 +186,9 @@ export class DiskTasks {
   }
 
   /**
-   * Starts writing the appended entries at the end of a turn. Other members have already made
-   * committed entries durable, so no client waits for this member to write them.
+   * Starts writing the appended entries at the end of a turn. If all of them are committed already,
+   * the write can be delayed. Other members have made them durable, so no client waits for this
+   * member's write.
    */
   flush(): void {
     const isCommitted = this.#lastAppended <= this.#database.lastZxid
@@ -201,7 +206,8 @@ export class DiskTasks {
         this.#options.events.notTruncated(token)
         return
       }
-      // History arrives this way only from a leader, and it is complete.
+      // These steps leave a leader's complete history on disk, so the disk no longer counts as
+      // incomplete.
       if (steps.some(({ step }) => SYNCHRONISED_STEPS.has(step))) await this.#records.complete()
       this.#options.events.persisted(token, thenSend)
     })
@@ -213,8 +219,8 @@ export class DiskTasks {
   }
 
   /**
-   * Gives up the tree, because `incoming` needs its memory. If that snapshot is not installed, the
-   * end of the role reads the tree from disk again.
+   * Gives up the tree, because `incoming` needs its memory. If that snapshot is never installed,
+   * the tree is read from disk again when the role ends.
    */
   releaseTreeFor(incoming: Database): void {
     this.staged = incoming
@@ -229,7 +235,9 @@ export class DiskTasks {
     return this.#records.committed
   }
 
-  /** Records the last known commit once it is durable. Nothing waits for it. */
+  /**
+   * Records the last known commit once it is durable. Nothing waits for that record to be written.
+   */
   remember(committed: Zxid, lineage?: Lineage): void {
     this.#toRemember = [committed, lineage]
     this.#rememberDurable()
@@ -272,9 +280,9 @@ export class DiskTasks {
   }
 
   /**
-   * Replaces everything on disk with another history. The role must end in the same turn, because
-   * settling it loads the new history. The epochs are written first, since no history may be ahead
-   * of them.
+   * Replaces everything on disk with another history. The caller must end the role in the same
+   * turn, because the new history is loaded when the role is settled. The epoch files are written
+   * first, because the history on disk must never be in a later epoch than they are.
    */
   replace(database: Database): Promise<void> {
     const epoch = epochOf(database.lastZxid)
@@ -332,13 +340,14 @@ export class DiskTasks {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // Flush here, because an append within a task isn't part of a turn that would flush it.
+    // Flush here. Appends are normally flushed at the end of a turn, but an append within a task
+    // doesn't happen in a turn.
     if (this.#isBusy) log.flush()
   }
 
   /**
-   * Resolves when the log is durable up to `upTo`, which may still wait behind other tasks.
-   * Rejects with SnapshotCancelled when files are truncated or closed before that.
+   * Resolves when the log is durable up to `upTo`, even if that entry is still queued behind other
+   * tasks. Rejects with SnapshotCancelled if the log is truncated or closed first.
    */
   logged(upTo: Zxid): Promise<void> {
     if (upTo <= this.#lastDurable) return Promise.resolve()
@@ -438,7 +447,10 @@ export class DiskTasks {
     }
   }
 
-  /** Writes a small file, which waits for space on a full disk as the log does. */
+  /**
+   * Writes a small file. On a full disk it waits for free space, just like a write to the
+   * transaction log.
+   */
   #write(write: () => Promise<void>): Promise<void> {
     return retryWhileFull(write, this.#options.reclaimSpace)
   }

@@ -58,20 +58,23 @@ export class EffectRunner {
     this.#events = events
   }
 
-  /** Resolves when the configuration in force is in its files. */
+  /** Resolves when the configuration in force has been written to the configuration files. */
   get configWritten(): Promise<void> {
     return this.#configWritten
   }
 
-  /** Whether the tree shows nothing newer than its zxid. */
+  /**
+   * Whether the tree contains no change that is newer than its zxid. A tree that is still being
+   * synchronised may contain such changes.
+   */
   get isExact(): boolean {
     return this.#isExact
   }
 
   /**
    * Sends the output of a turn. Proposals leave before the leader writes its own log, so that all
-   * disks work at the same time. Commits leave before the replies of this turn: a client that has
-   * its reply and then reads from another member usually finds the write there.
+   * disks work at the same time. Commits are sent before the replies of this turn, so a client that
+   * has its reply and then reads from another member usually finds the write there.
    */
   flush(): void {
     this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)

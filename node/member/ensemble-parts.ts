@@ -21,8 +21,8 @@ export interface EnsembleParts {
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
   /**
-   * Passes an input to consensus, which handles it at once or after the step whose effects are
-   * being executed.
+   * Passes an input to consensus. If the effects of a step are being executed, consensus handles
+   * the input after that step, and otherwise at once.
    */
   readonly input: (input: Input) => void
   /** Called when the role, the configuration or a connection to another member changes. */
@@ -30,7 +30,7 @@ export interface EnsembleParts {
   readonly isStopped: () => boolean
 }
 
-/** The member at the other end of a link, for the log. */
+/** Returns the member at the other end of a link, for log messages. */
 export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | string {
   const { learners, observerMaster, leader, role } = peer.describe()
   const learner = learners.find(each => each.link === link)
@@ -38,7 +38,7 @@ export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | s
 }
 
 /**
- * Returns a member's name for the log. Observers without an id, and connections that never
+ * Returns a member's name for log messages. Observers without an id, and connections that never
  * introduced themselves, have none.
  */
 export function memberName(member: PeerId | undefined): PeerId | string {

@@ -77,7 +77,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    */
   onChange: () => void = () => undefined
 
-  /** The initial state isn't retained, because it holds up to 64 MB of the log. */
+  /** The initial state isn't retained, because it holds up to 64 MB of transactions. */
   constructor({ state, ...options }: EnsembleOptions) {
     this.#options = options
     const { committed, lastSeen, zab } = options
@@ -145,7 +145,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#admin
   }
 
-  /** Whether the tree shows nothing newer than its zxid. */
+  /**
+   * Whether the tree contains no change that is newer than its zxid. A tree that is still being
+   * synchronised may contain such changes.
+   */
   get isExact(): boolean {
     return this.#effects.isExact
   }
@@ -202,9 +205,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Leaves the ensemble because the disk is full. This member takes no part until the write that
-   * found no space is durable, since settling its role waits for the log. That may take hours, so
-   * its clients must look for another member.
+   * Leaves the ensemble because the disk is full. The member can't take a new role until the write
+   * that found no space is durable, because the end of a role waits for the transaction log. That
+   * may take hours, so we disconnect its clients, and they look for another member.
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
@@ -228,7 +231,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'stopping' })
   }
 
-  /** Whether the others wait for this member, because it is their leader but takes no writes. */
+  /** Whether this member holds up the ensemble, because it is the leader but accepts no writes. */
   get isBlockingWrites(): boolean {
     return !this.#peer.canPropose && this.#peer.describe().role === 'leading'
   }
@@ -295,7 +298,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      // Effects can release requests. Consensus gets their proposals after the present step.
+      // A queued reconfig counts as seen. Executing an effect can release waiting requests, and
+      // consensus gets their proposals only after the current step.
       lastSeen: this.#inputs.config ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
@@ -377,7 +381,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#pipeline.turn(this.#takeInputs)
   }
 
-  /** The writes of a turn wait for its `flush`, so that consensus takes them in one step. */
+  /**
+   * Makes sure that queued writes reach consensus. Within a turn they wait for that turn's `flush`,
+   * so that consensus takes them all in one step.
+   */
   #takeWithTurn(): void {
     if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)
   }

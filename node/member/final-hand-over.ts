@@ -1,6 +1,6 @@
 /**
  * A stopping leader first hands over its leadership, which saves an election and nearly all of the
- * outage. Requests that arrive meanwhile are handled once this member follows.
+ * outage. Requests that arrive meanwhile are handled once this member has become a follower.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Ensemble } from './ensemble.ts'
@@ -13,9 +13,9 @@ const SUCCESSOR_MAX_MS = 3000
  */
 const TOTAL_MAX_MS = 5500
 /**
- * How long the former leader stays for Apache's members. Such a member finds the successor by
- * asking, and joins only if a quorum names that leader. So the former leader must still be there to
- * answer.
+ * How long the former leader keeps running for the sake of Apache's members. Such a member finds
+ * the new leader by asking the others, and joins only if a quorum names that leader. So the former
+ * leader must still be there to answer.
  */
 const APACHE_JOINS_MS = 2000
 
@@ -49,8 +49,9 @@ export class FinalHandOver {
     const tookMs = nowMs - this.#startedMs
     if (role === 'following' || role === 'observing') {
       this.#hadSuccessor = true
-      // The other voters learned of the successor later, and until they follow, its quorum may
-      // depend on this member. They get as much time again as this member needed.
+      // The other voters learned of the new leader later than this member. Until they follow it,
+      // the new leader's quorum may depend on this member. So wait for them as long again as this
+      // member needed.
       if (isServing) this.#endsAfterMs = Math.min(this.#endsAfterMs, 2 * tookMs)
       return tookMs >= Math.max(this.#leastMs, this.#endsAfterMs)
     }

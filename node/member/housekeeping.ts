@@ -26,23 +26,26 @@ interface HousekeepingPorts {
 /** How often the free disk space, the memory and the write in progress are checked. */
 const CHECK_MS = 500
 const SET_ASIDE_CHECK_MS = 5000
-/** How often a member that is waiting for disk space repeats that in its log. */
+/** How often a member that is waiting for disk space logs that warning again. */
 const FULL_AGAIN_MS = 30_000
 /**
  * The first pause before a leader without disk space hands over again. The pause doubles each time.
  */
 const HAND_OVER_LEAST_MS = 60_000
-/** A member that still leads after this time has found no successor. */
+/** If a member still leads this long after it began a hand-over, it has found no successor. */
 const HAND_OVER_GRACE_MS = 3000
 /** A leader keeps its role through a disk stall of this length, even with a short `syncLimit`. */
 const STALL_TOLERATED_MS = 30_000
 /**
- * The shorter limit for a stall while the transactions that wait for the disk are about to fill
- * their buffer.
+ * A shorter limit than STALL_TOLERATED_MS. It applies when the transactions that wait for the disk
+ * are about to fill their buffer.
  */
 const STALL_WITH_BACKLOG_MS = 5000
 
-/** The member's part in an ensemble, if it has one, and its present log. */
+/**
+ * What housekeeping needs to know about the member's role in its ensemble, if any, and about its
+ * current transaction log writer.
+ */
 interface Lead {
   /** The monotonic time at which this member became leader, or 0 if it doesn't lead. */
   readonly sinceMs: () => number
@@ -53,12 +56,17 @@ interface Lead {
   readonly handOver: () => boolean
   /** Whether the ensemble has other voters. */
   readonly hasOthers: () => boolean
-  /** The voters without disk space, if this member leads and the others are no quorum. */
+  /**
+   * The voters that are short of disk space, if this member leads and has no quorum without them.
+   */
   readonly fullVoters: () => readonly PeerId[]
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
   readonly writer: StallWatchOptions['writer']
-  /** The part of a log write's duration that pauses of the process can explain. */
+  /**
+   * How much of the duration of a transaction log write can be explained by pauses of the process,
+   * rather than by the disk.
+   */
   readonly excusedWriteMs?: () => number
 }
 
@@ -201,9 +209,9 @@ export class Housekeeping {
 
   /**
    * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because other
-   * voters commit without it. A hand-over would disconnect its clients, so it waits until the disk
-   * seems to have failed for good. It acts earlier if its buffer fills up: with a full buffer it
-   * would stop reading from its followers.
+   * voters commit without it. A hand-over would disconnect its clients, so the leader hands over
+   * only when the disk seems to have failed for good. It hands over earlier if its write buffer
+   * fills up, because with a full buffer it would stop reading from its followers.
    */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
@@ -220,7 +228,8 @@ export class Housekeeping {
       this.#ports.log.warn('the leadership is handed over: the disk of this member hangs')
       this.#stallHandOverAtMs = nowMs
     }
-    // The next role begins only after the write, so clients must not wait for it here.
+    // The member can't take its next role until the hanging write ends, so send its clients to
+    // other members.
     if (this.stall.writingForMs >= limitMs && this.#lead.isLooking()) {
       pipeline.turn(() => abandon(pipeline, 'the disk of this member hangs'))
     }
@@ -229,8 +238,8 @@ export class Housekeeping {
   /**
    * Decides whether writes are accepted. A leader or standalone server refuses them while its log
    * has no disk space. Learners do not refuse: the leader may have space. A leader without space
-   * first hands over the leadership, and refuses writes if the leadership comes back. Call this
-   * when a role begins, too: the disk of a successor may be as full.
+   * first hands over the leadership, and refuses writes if the leadership comes back. Also call
+   * this method when a role begins, because a new leader's disk may be just as full.
    *
    * A leader also refuses writes while no quorum has space. Otherwise it would fill those disks to
    * the last byte, and then no member could serve reads.
@@ -327,7 +336,8 @@ function closeIdle(pipeline: Pipeline): void {
       const limitMs = isFresh
         ? config.client.sessionlessTimeoutMs
         : (connection.session?.timeoutMs ?? Number.POSITIVE_INFINITY) + config.tickTimeMs
-      // During back-pressure no data is read, and `Connection.keepSession` stands in for it.
+      // During back-pressure no data is read from the client. `Connection.keepSession` updates
+      // `touchedAtMs` instead, so that the connection doesn't look idle.
       if (nowMs - Math.max(connection.heardAtMs, connection.touchedAtMs) <= limitMs) continue
       if (isFresh) pipeline.metrics.sessionless_connections_expired.value++
       connection.close(NO_DATA)

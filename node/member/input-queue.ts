@@ -1,6 +1,7 @@
 /**
  * The inputs that consensus has not taken yet. Under load most of them are proposals and forwarded
- * requests. Consecutive ones become one input, because a step costs more than a write within it.
+ * requests. Consecutive ones become one input, because the overhead of a step is larger than the
+ * cost of one more write in it.
  */
 import { Ring } from '../../lib/base/ring.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -9,7 +10,9 @@ import type { Entry, Input, LinkId } from '../zab/inputs.ts'
 
 export class InputQueue {
   readonly #inputs = new Ring<Input>()
-  /** The list of the newest input, while more may be added to it. */
+  /**
+   * The list of entries or packets in the newest input, as long as more may be added to that input.
+   */
   #proposed: Entry[] | undefined = undefined
   #forwarded: QuorumPacket[] | undefined = undefined
 
@@ -17,7 +20,7 @@ export class InputQueue {
     return this.#inputs.length === 0
   }
 
-  /** The configuration of a reconfig that waits here. */
+  /** The configuration that a queued reconfig proposes, if there is one. */
   get config(): Membership | undefined {
     for (let at = 0; at < this.#inputs.length; at++) {
       const input = this.#inputs.at(at)

@@ -47,8 +47,8 @@ interface Grantor {
   pingedAtMs: number
   epoch: number
   /**
-   * Whether it understands notices. Apache and version 0.2 would mistake one for the answer to a
-   * ping.
+   * Whether the grantor understands notices, which are PINGs that a learner sends unasked. Apache
+   * and version 0.2 would mistake a notice for the answer to a ping.
    */
   readsNotices: boolean
   /** True if a configuration has come into force since the last ping. */
@@ -82,15 +82,16 @@ export class Leases {
   }
 
   /**
-   * The time until which this member may send to the owners of ephemeral znodes. There is no limit
-   * for the only voter, and for a learner whose leader grants no leases.
+   * The time until which this member may send replies to the owners of ephemeral znodes. There is
+   * no limit for the only voter, and for a learner whose leader grants no leases.
    */
   get endMs(): number {
     return this.#endMs
   }
 
   /**
-   * The time until which this member serves its other clients, which is later if syncLimit is long.
+   * The time until which this member serves clients that own no ephemeral znodes. It is later than
+   * `endMs` if syncLimit is long.
    */
   get serviceEndMs(): number {
     return this.#endMs + Math.max(0, this.#serviceMs - this.#leaseMs)
@@ -153,9 +154,9 @@ export class Leases {
   }
 
   /**
-   * Notes that a member has sent a vote. An observer without a server line asks a quorum for the
-   * leader before it joins. So the voters know of it, even if that leader crashes before it has
-   * told them.
+   * Notes that a member has sent a vote. An observer without a `server.N` line asks a quorum for
+   * the leader before it joins. So the voters know that it may hold a lease, even if the leader
+   * crashes before telling them.
    */
   onVote(from: PeerId): void {
     if (this.#listed.has(from)) return
@@ -164,8 +165,8 @@ export class Leases {
   }
 
   /**
-   * Renews the lease because the oracle, asked at this time, has stood in for the other of two
-   * voters.
+   * Renews the lease of a leader in an ensemble of two voters, because the oracle has allowed it to
+   * continue alone. `askedAtMs` is when the oracle was asked.
    */
   confirmedByOracle(askedAtMs: number): void {
     if (this.#role === 'leading') this.#extend(askedAtMs + this.#leaseMs)
@@ -229,15 +230,16 @@ export class Leases {
 
   /**
    * Hands the lease back with a last report of sessions. The caller must read no further request in
-   * this role. The leader then knows of every request that was answered, so the ordinary timeout is
-   * enough, even for a client that doesn't see its connection close.
+   * this role. The leader then knows of every request that was answered, so it can expire sessions
+   * after their ordinary timeout, even for a client that doesn't see its connection close.
    */
   handBack(): void {
     const grantor = this.#grantor
     if (this.#role === 'looking' || grantor?.readsNotices !== true) return
     const { nowMs, pipeline, send } = this.#options
     const { sentToLeader, sessions } = pipeline()
-    // These clients wait for the next role, and may get a last reply in this turn.
+    // Report all connected sessions as active. Their clients wait for the next role, and may still
+    // get a last reply in this turn.
     for (const { session } of sessions.attached.values()) {
       if (session?.isLocal === false && !session.isTouched) sentToLeader.touch(session)
     }
@@ -267,12 +269,13 @@ export class Leases {
   }
 
   /**
-   * On the leader, whether a silent session may expire, because its client can no longer believe
-   * that it holds a lock.
+   * On the leader, whether a silent session may expire. That requires that its client can no longer
+   * believe that it holds a lock.
    */
   mayExpire(session: Session, nowMs: number): boolean {
     const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
-    // A leader that is cut off would end sessions that its successor has taken over.
+    // Require that a quorum still followed this leader at the end of the silence. Otherwise a
+    // leader that is cut off would end sessions that its successor has taken over.
     if (this.#leading === undefined || this.#endMs - this.#leaseMs < silentToMs) return false
     if (!this.#options.pipeline().config.sessions.hasLockGuarantee) return true
     return !this.#leading.mayBeServed(session, nowMs)
@@ -296,7 +299,8 @@ export class Leases {
     } else if (othersMs !== undefined && longestMs !== undefined) {
       this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs)
     } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
-      // A leader of version 0.2 may come back upgraded, unaware that its leases were longer.
+      // A leader of version 0.2 grants longer leases. If it restarts with a newer version, it won't
+      // know that, so remember how long they may last.
       this.#memory.unlistedUntil(nowMs + this.#leaseMs)
     }
     this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
@@ -347,8 +351,8 @@ export class Leases {
   }
 
   /**
-   * Reports a new observer. The leader must know of it before confirming any session that it
-   * serves.
+   * Reports a new observer to the leader. The leader must know of the observer before it confirms
+   * any session that the observer serves.
    */
   #reportObserver(observer: LearnerLease): void {
     const { introduction, member } = observer
@@ -377,7 +381,8 @@ export class Leases {
       return withNotes(sent, { 'lease-end': endMs })
     }
     const longestMs = this.#announceLongest(member, nowMs)
-    // The answer to this ping may renew the lease of an unlisted member in full.
+    // The answer to this ping may give a member without a `server.N` line a new lease of full
+    // length.
     const unlistedMs = this.#memory.unlistedEndMs > nowMs ? longestMs : 0
     return withNotes(sent, {
       'lease-end': endMs,
@@ -409,7 +414,7 @@ export class Leases {
     const learner = this.#learners.get(link)
     this.#learners.delete(link)
     if (learner?.member === undefined) return
-    // An archiver has neither a lease nor a server line, and no leader should wait for it.
+    // An archiver has neither a lease nor a `server.N` line, so no leader should wait for it.
     const isLost = mayStillServe && (learner.takesLease || this.#listed.has(learner.member))
     if (isLost) this.#observers.lose(learner)
     else this.#observers.remove(learner)
@@ -417,8 +422,8 @@ export class Leases {
   }
 
   /**
-   * Renews the leader's own lease from the last time that a quorum followed it. Any later leader
-   * needs a voter from that quorum, so it can only have begun after that time.
+   * Renews the leader's own lease, counting from the last time at which a quorum followed it. Any
+   * later leader needs a voter from that quorum, so it can only have begun after that time.
    */
   #renewByQuorum(): void {
     const { nowMs, peer, zab } = this.#options

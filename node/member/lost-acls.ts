@@ -14,7 +14,7 @@ export function recordLostAcls({ database, ports }: Pipeline, snapshots: Snapsho
     affected: lostZnodesText(lost),
     remedy: LOST_ACL_REMEDY,
   })
-  // Take a new snapshot, because releases before 0.4.0 would load the old one after a rollback and
-  // make these znodes public.
+  // Take a new snapshot, to protect these znodes after a rollback. A release before 0.4.0 would
+  // make them public if it loaded the old snapshot.
   snapshots.require()
 }

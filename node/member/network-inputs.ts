@@ -98,7 +98,8 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   /**
-   * Handles a notice. Consensus must not see it, because it would count it as the answer to a ping.
+   * Handles a notice. Consensus must not see it, because it would mistake the notice for the answer
+   * to a ping.
    */
   #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
     const { leases, pipeline } = this.#parts

@@ -25,7 +25,7 @@ export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | und
   })
 }
 
-/** The sources against which the logins of clients are checked. */
+/** What is needed to check the logins of clients. */
 export interface LoginPorts {
   readonly hash: Hash
   /**
@@ -70,7 +70,7 @@ export function schemesOf(
 
 const HASH_SEED_BELOW: number = 2 ** 31 - 1
 
-/** The member's ports that recovery needs. */
+/** The interfaces that are needed to load the database from disk. */
 type RecoveryPorts = Pick<RecoveryOptions, 'disk' | 'compression' | 'timers' | 'clock' | 'log'> & {
   readonly random: Random
   readonly crc32?: Crc32
@@ -98,10 +98,12 @@ export function recoveryOptions(
     clock: ports.clock,
     log: ports.log,
     newDatabase: () => newDatabase(config, seed, ports.crc32),
-    // An Apache member that takes over the directory shows its clients what the snapshot has.
+    // Put the configuration into a new database. If an Apache member takes over this directory, it
+    // shows its clients the `/zookeeper/config` from the snapshot.
     onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
-    // No other member has the data of a standalone member, so an empty directory is accepted.
+    // A standalone server always accepts an empty directory, because there is no other member that
+    // could have its data.
     autocreate: quorum === undefined || storage.createDatabase,
     hasOthers: hasOtherVoters(config),
     trustEmptySnapshot: storage.trustEmptySnapshot,
@@ -161,7 +163,10 @@ function leaderTimeoutMs(tickTimeMs: number, configuredMs: number = 2 * tickTime
   return configuredMs === 0 ? 0 : Math.max(configuredMs, LEADER_TIMEOUT_LEAST_MS)
 }
 
-/** Returns a random ensemble id of 62 bits. It is never 0, even without its lowest bit. */
+/**
+ * Returns a random ensemble id of 62 bits. It is never 0, even when its lowest bit, which marks an
+ * id as final, is cleared.
+ */
 export function freshId(random: Random): bigint {
   const half = 2 ** 31
   return (BigInt(random.int(half)) << 31n) | BigInt(random.int(half)) | 3n

@@ -65,11 +65,11 @@ export type LinkPort = 'quorum' | 'observerMaster'
 export interface NetworkMemory {
   /** Creates the database for an incoming snapshot. */
   readonly newDatabase: () => Database
-  /** A link is closed when more than this waits for its other end. */
+  /** A link is closed when more than this many bytes are queued for its other end. */
   readonly backlogBytes: () => number
   /**
-   * Whether the quorum commits faster than this member's disk writes. The member then reads from no
-   * link.
+   * Whether the quorum commits faster than this member's disk writes. While that is true, the
+   * member stops reading from its links.
    */
   readonly isLogBehind: () => boolean
 }
@@ -77,7 +77,7 @@ export interface NetworkMemory {
 export interface Network extends DelayNetwork {
   /**
    * Binds the election port; events follow from now on. Rejects when the port cannot be bound.
-   * `lastSeen` returns the configuration last seen: members are also called at the addresses that
+   * `lastSeen` returns the configuration last seen: this member also connects to the addresses that
    * it lists.
    */
   start(events: NetworkEvents, lastSeen: () => Membership): Promise<void>

@@ -55,8 +55,8 @@ export class QuorumMetrics {
   }
 
   /**
-   * Counts entries that go to the log, which a learner has just received. `wallMs` is the time of
-   * the turn.
+   * Counts the proposals that a follower has just received and is about to log. `wallMs` is the
+   * wall-clock time of the current turn.
    */
   proposed(entries: readonly Entry[], wallMs: number): void {
     if (this.#role !== 'following') return

@@ -35,9 +35,9 @@ export class RecentEntries {
   }
 
   /**
-   * Returns the entries for `DurableState.recent`. Their base must be a transaction that existed,
-   * or a search of the log would not find it. It cannot always be calculated: the first transaction
-   * after the snapshot may be the first of an epoch.
+   * Returns the entries for `DurableState.recent`. Their `base`, the zxid before the first entry,
+   * must be a real transaction, or a search of the log wouldn't find it. Subtracting 1 doesn't
+   * always work, because the first entry may be the first of an epoch.
    */
   of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {
     const [first] = this.#entries

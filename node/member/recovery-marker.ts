@@ -23,8 +23,9 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
 }
 
 /**
- * Starts the member. The file is read first: a member that had begun to follow a leader would
- * recover the leader's data instead of its own. The file applies to one start only.
+ * Starts the member, and runs a recovery if the file `recover` exists. The file is read before the
+ * start, because a member that had begun to follow a leader would recover the leader's data instead
+ * of its own. The file applies to one start only.
  */
 export async function startOrRecover(
   ensemble: Recoverable,
@@ -41,7 +42,8 @@ export async function startOrRecover(
     text !== '' && voters === undefined
       ? 'expected an empty file, or the ids of the voters: 1,2'
       : ensemble.admin.recoveryRefusal(voters)
-  // Without the recovery the member might replace the data that the administrator wants to keep.
+  // Refuse to start, because without the recovery the member might replace the data that the
+  // administrator wants to keep.
   if (refusal !== undefined) throw new StorageError('corrupt', file, undefined, refusal)
   await ensemble.start()
   await ensemble.admin.recover(voters)

@@ -10,8 +10,8 @@ import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
  */
 export class ReplayedTerms {
   /**
-   * The first transaction of each epoch, with the zxid before it. That zxid is undefined if it is
-   * the snapshot's.
+   * The first transaction of each epoch, with the zxid before it. `previous` is undefined if the
+   * transaction directly follows the snapshot.
    */
   readonly #firsts: { zxid: Zxid; bytes: Uint8Array; previous: Zxid | undefined }[] = []
   #last: Zxid | undefined = undefined

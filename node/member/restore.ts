@@ -9,10 +9,11 @@ import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * Reads a snapshot into `database`, which is empty, and checks all seals. Rejects with JuteError
- * for a damaged stream. It also accepts a compressed snapshot, which the backup command returns if
- * so configured; Apache refuses one. A snapshot that was written while its tree changed would need
- * the log after it, which is missing here: a warning says so.
+ * Reads a snapshot into `database`, which is empty, and verifies its checksums. Rejects with
+ * JuteError for a damaged stream. Unlike Apache, it also accepts a compressed snapshot, which the
+ * backup command returns if compression is configured. If the snapshot was written while its tree
+ * changed, it logs a warning, because such a snapshot is complete only together with the
+ * transaction log that follows it.
  */
 export async function readRestored(
   body: AsyncIterable<Uint8Array>,
@@ -57,11 +58,11 @@ export async function* withinMemory(
 }
 
 /**
- * Replaces the tree of a standalone member with a restored one, which becomes the newest state. It
- * gets a zxid of its own and a snapshot on disk, so that neither a client nor the next start sees
- * an older state afterwards. Clients are disconnected; those whose session is in the snapshot can
- * continue. If this rejects, no client is served: the log continues from a state that no start will
- * find.
+ * Replaces the tree of a standalone member with a restored one, which becomes the newest state. The
+ * restored tree gets a new zxid and a snapshot on disk, so that neither a client nor the next start
+ * sees an older state afterwards. Clients are disconnected; those whose session is in the snapshot
+ * can continue. If this function rejects, no client is served any more. New transactions would
+ * build on a tree that isn't on disk, so the next start couldn't replay them.
  */
 export async function restore(
   database: Database,

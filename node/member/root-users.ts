@@ -9,9 +9,9 @@ import { proposeAcl } from '../pipeline/prepare.ts'
 const PATHS: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota']
 
 /**
- * Sets the ACL. A leader or standalone server calls this before it grants any session. The tree
- * itself says what is left to do, so the next leader completes an interrupted attempt. A tree in
- * use stays as it is.
+ * Sets the ACL. A leader or standalone server calls this before it grants any session. Which znodes
+ * still need the ACL is read from the tree, so the next leader completes an interrupted attempt. A
+ * tree that clients have already used isn't changed.
  */
 export function giveRootToUsers(pipeline: Pipeline): void {
   const users = pipeline.config.auth.sasl.rootUsers

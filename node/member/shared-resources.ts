@@ -13,7 +13,7 @@ import type { LinkId } from '../zab/inputs.ts'
 import type { PeerDescription } from '../zab/peer.ts'
 import type { TreeLimits, VoterLimits } from './voter-limits.ts'
 
-/** Stands for the leader itself among the links. */
+/** A pseudo link id that stands for the leader itself. */
 const OWN: LinkId = -1
 
 interface SharedResourcesOptions {
@@ -42,7 +42,7 @@ export class SharedResources implements SnapshotTurn {
   #ticket = 0
   #lastTicket = 0
   #isGranted = false
-  /** True if the leader gives out no turns, as with Apache. */
+  /** True if the leader doesn't coordinate snapshots, as is the case with Apache. */
   #isLeaderMute = false
 
   constructor(options: SharedResourcesOptions) {
@@ -66,7 +66,8 @@ export class SharedResources implements SnapshotTurn {
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
     const { 'tree-room': capacity, 'snapshot-ticket': ticket = 0 } = notes
-    // Apache's learner sends the leader's notes back. It may have replaced one of ours.
+    // Apache's learner sends the leader's notes back, which is how we recognise it. It may have
+    // replaced a zkcluster member, whose limit we must then forget.
     const isApache = before === undefined && notes['tree-limit'] !== undefined
     if (isApache || (capacity !== undefined && capacity !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
@@ -96,8 +97,8 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Sets the tree limit to that of the smallest voter. Observers don't count, because a small one
-   * must not stop the ensemble.
+   * Sets the tree limit to that of the voter with the least memory. Observers don't count, because
+   * a small one must not stop the ensemble.
    */
   chooseTreeLimit(): void {
     if (this.#role === 'leading') this.#options.tree().ofOthers = this.#smallestOfOthers()
@@ -115,7 +116,8 @@ export class SharedResources implements SnapshotTurn {
     limits.set(me, tree().ownBytes)
     const { all } = limits
     const { bytesPerSecond } = this.#options.pace()
-    // A learner that is still being synchronised answers no ping, and so reads none.
+    // Keep sending the limits until the learner has answered a ping. A learner that is still being
+    // synchronised doesn't read the notes.
     const isKnown = this.#sentLimits.get(link) === all
     if (this.#heard.has(link)) this.#sentLimits.set(link, all)
     return {
@@ -169,8 +171,8 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Whether a member may write its snapshot now. Only so many may write at once that the other
-   * voters remain a majority.
+   * Whether a member may write its snapshot now. Only a minority of the voters may write snapshots
+   * at the same time.
    */
   #hasTurn(link: LinkId): boolean {
     if (!this.#tickets.has(link)) return false

@@ -1,6 +1,7 @@
 /**
- * Refuses writes before the log runs out of disk space, and accepts them again when there is space.
- * Between two checks of the volume it counts the logged bytes, so that no burst outruns the checks.
+ * Refuses writes before the transaction log runs out of disk space, and accepts them again when
+ * there is space. Between two checks of the volume it counts the logged bytes, so that a burst of
+ * writes can't fill the disk unnoticed.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Disk } from '../storage/disk.ts'
@@ -13,7 +14,7 @@ import { ballastBytes, snapshotReserve, type VolumeSpace, writeReserve } from '.
  */
 const RECOVERED_FACTOR = 1.5
 
-/** Epochs and configurations need this much on the volume of the snapshots. */
+/** The free space that the epoch files and configuration files need on the snapshot volume. */
 const SMALL_FILES_BYTES: number = 64 << 10
 
 export interface SpaceWatchOptions {
@@ -28,7 +29,8 @@ export interface SpaceWatchOptions {
   /** Called when `isShort` has changed. */
   readonly onChange: () => void
   /**
-   * Whether other voters can serve while this member can't log, in which case it needs no ballast.
+   * Whether other voters can serve while this member can't write its transaction log. If so, it
+   * needs no ballast, the file that reserves space for emergencies.
    */
   readonly hasOthers: () => boolean
 }
@@ -69,8 +71,8 @@ export class SpaceWatch {
   }
 
   /**
-   * Deletes the ballast after a write has found no space. Returns whether there was any, so that a
-   * retry makes sense.
+   * Deletes the ballast file, which reserves space, after a write has found the disk full. Returns
+   * true if the file existed, in which case the write is worth retrying.
    */
   releaseBallast(): Promise<boolean> {
     this.#freeBytes = 0
@@ -132,7 +134,7 @@ export class SpaceWatch {
     this.sizeBytes = space.sizeBytes
     this.#freeBytes = space.freeBytes
     this.#reserveBytes = writeReserve(space.sizeBytes)
-    // Snapshots on a volume of their own can fill that one, too.
+    // If snapshots have their own volume, that volume can fill up too.
     const other = dirs.snapshots === dirs.logs ? space : await disk.space(dirs.snapshots)
     this.scarcest = other.freeBytes < space.freeBytes ? other : space
     return isTight(space) || isTight(other)
@@ -154,9 +156,10 @@ export class SpaceWatch {
     if (this.#hasBallast || hasOthers()) return
     this.#hasBallast = true
     const words = new Int32Array(ballastBytes(this.sizeBytes) / 4)
-    // An earlier process may have left it.
+    // An earlier process may already have written the ballast file.
     if ((await disk.size(this.#ballast)) === words.byteLength) return
-    // Zeros would take no space on a disk that compresses.
+    // Fill the file with pseudo-random data, because zeros would take no space on a file system
+    // that compresses.
     for (let i = 0, x = 1; i < words.length; i++) {
       x = Math.imul(x, 1_103_515_245) + 12_345
       words[i] = x
@@ -197,7 +200,10 @@ export class SpaceWatch {
   }
 }
 
-/** Whether the next snapshot wouldn't fit, or the log soon wouldn't. */
+/**
+ * Whether the next snapshot wouldn't fit on the volume, or the transaction log will soon run out of
+ * space.
+ */
 function isTight({ freeBytes, sizeBytes }: VolumeSpace): boolean {
   return freeBytes < 1.5 * snapshotReserve(sizeBytes)
 }

@@ -1,6 +1,6 @@
 /**
- * Notices a write of the log that does not end. A hung disk reports no error, and the member still
- * answers pings, so nothing else notices it while other voters commit.
+ * Detects a write to the transaction log that hangs. A hung disk reports no error, and the member
+ * still answers pings, so nothing else notices it while other voters commit.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
@@ -30,8 +30,8 @@ export class StallWatch {
   /** The age of the current write at its last warning, or undefined if it hasn't caused one. */
   #warnedAtMs: number | undefined = undefined
   /**
-   * For how long other voters have been ahead of the write in progress. It stays low if their disks
-   * are as slow, and then another leader would be no better.
+   * For how long other voters have been ahead of the write in progress. The value stays low if
+   * their disks are just as slow, in which case another leader would be no better.
    */
   overtakenMs = 0
 
@@ -49,7 +49,10 @@ export class StallWatch {
     return this.writingForMs > thresholdMs && this.writingForMs > thresholdMs + (excusedMs?.() ?? 0)
   }
 
-  /** Call this every `intervalMs`. Calls are counted, so a pause of the process adds nothing. */
+  /**
+   * Call this every `intervalMs`. `overtakenMs` is measured by counting calls, so a pause of the
+   * process doesn't add to it.
+   */
   check(intervalMs: number): void {
     const { log, dir, writer, committed } = this.#options
     const { writingForMs } = this

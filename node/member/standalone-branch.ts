@@ -1,7 +1,8 @@
 /**
- * A standalone run on the data of an ensemble member begins a history of its own. Apache continues
- * the zxids of the ensemble, so that the ensemble later mistakes those transactions for its own.
- * Here the run gets a new epoch and a new identity, by which the other members recognise it.
+ * When a standalone server runs on the data of an ensemble member, it begins a separate history.
+ * Apache continues with the ensemble's zxids, so the ensemble later mistakes the standalone
+ * transactions for its own. We give the standalone run a new epoch and a new ensemble id, so that
+ * the other members can recognise its history as different.
  */
 import { epochOf, hex, makeZxid, type Zxid } from '../../lib/wire/ids.ts'
 import { type Txn, writeTxn } from '../../lib/wire/records/txn.ts'
@@ -50,12 +51,13 @@ export async function openStandaloneDisk(
   await records.descendFrom({ ...lineage, terms: [...lineage.terms, term] })
   await records.belongTo(confirmedId(freshId()))
   await records.acceptLoss(lastZxid)
-  // No member, Apache's included, opens a log that is ahead of the epoch files.
+  // Update the epoch files, because neither we nor Apache open a transaction log that is in a later
+  // epoch than they are.
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)
   await writeEpoch(disk, dir, EPOCH_FILES.current, epoch)
   log.info('the data of an ensemble member continues standalone', { zxid: hex(lastZxid), epoch })
-  // The ensemble may use the same epoch. Record the first transaction, which tells the two apart
-  // even after a snapshot has replaced it in the log.
+  // The ensemble may use the same epoch. Record the first transaction, which tells the two
+  // histories apart even after that transaction has been purged from the log.
   const onFirst = (txn: Txn): void => {
     const writer = new Writer()
     writeTxn(writer, txn)

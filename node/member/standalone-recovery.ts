@@ -1,4 +1,7 @@
-/** A standalone server has no leader to send it a lost log, so it does not start without one. */
+/**
+ * A standalone server doesn't start if its transaction log is lost, because it has no leader that
+ * could send it the missing transactions.
+ */
 import { hex, NO_ZXID } from '../../lib/wire/ids.ts'
 import type { DiskRecords } from '../storage/disk-records.ts'
 import { LastLogged, readLastLogged } from '../storage/last-logged.ts'
@@ -27,7 +30,7 @@ export async function recoverStandalone(
     log.warn('the loss of the transaction log is accepted', { loss })
   }
   const recovered = await recover(options)
-  // It is -1 for an empty directory with db.autocreate=false.
+  // `lastZxid` is -1 for an empty directory with db.autocreate=false.
   const last = recovered.lastZxid > NO_ZXID ? recovered.lastZxid : NO_ZXID
   if (loss === undefined && acknowledged > last) {
     log.warn('acknowledged writes are dropped, because the transaction log no longer has them', {
@@ -38,7 +41,8 @@ export async function recoverStandalone(
   }
   const lastLogged = await LastLogged.open(options, last)
   await recordLogLocation(options)
-  // Even if it was not needed, the marker must not stay behind to accept a later loss.
+  // Remove the file `recover` even if it wasn't needed. If it stayed, it would silently accept a
+  // later loss of data.
   const marker = `${dataDirOf(dirs)}/${RECOVER_MARKER}`
   if ((await disk.size(marker)) !== undefined) {
     await disk.remove(marker)

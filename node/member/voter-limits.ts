@@ -1,6 +1,7 @@
 /**
- * How large a tree each voter can hold. Every member keeps this across roles and restarts: a leader
- * that forgot an absent voter would let the tree grow until that voter could not start any more.
+ * How large a tree each voter can hold. Every member keeps these limits across roles and restarts,
+ * because a leader that forgot an absent voter would let the tree grow until that voter could not
+ * start any more.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { VoterLimit } from '../pipeline/memory/tree-limit.ts'
