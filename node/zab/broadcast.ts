@@ -56,8 +56,8 @@ export class Broadcast {
   /**
    * Whether the members that acknowledge proposals form a quorum. Two kinds of voters do not
    * acknowledge proposals: observers that an open reconfig promotes, and voters that observe this
-   * epoch because they promised a later one. Both acknowledge NEWLEADER, so in a new epoch they can
-   * help to commit the open proposals.
+   * epoch because they promised a later one. Both kinds acknowledge NEWLEADER, so in a new epoch
+   * they can help to commit the open proposals.
    */
   get canCommit(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => {
@@ -83,7 +83,8 @@ export class Broadcast {
     const last = this.#lastOf(entries)
     if (last === undefined) return
     if (config !== undefined && this.#core.members.see(config)) {
-      // Quorums count in two configurations only, so a second one would replace the first.
+      // Quorums are counted in at most two configurations, so a second open reconfig would replace
+      // the first.
       invariant(this.#reconfig === undefined, 'one reconfig is open at a time')
       invariant(entries.length === 1, 'a reconfig is proposed alone')
       this.#reconfig = { zxid: last, config }
@@ -158,8 +159,8 @@ export class Broadcast {
 
   /**
    * Commits in zxid order. Stops at the first proposal that lacks a quorum in any configuration
-   * that counts. Also call this when earlier acks of a learner begin to count, or when a smaller
-   * quorum becomes enough.
+   * that counts. Besides after an ack, call this method when earlier acks of a learner begin to
+   * count, or when a smaller quorum becomes enough.
    */
   commit(): void {
     const { history } = this.#core
@@ -178,8 +179,8 @@ export class Broadcast {
   }
 
   /**
-   * Returns the newest zxid that a quorum holds. An ack covers all earlier proposals, so that zxid
-   * is one of the acks.
+   * Returns the newest zxid that a quorum holds. An ack covers all earlier proposals, so only the
+   * last zxid that each member has acknowledged needs to be checked.
    */
   #heldByQuorum(): Zxid {
     let held = this.#newerWithQuorum(this.#core.history.delivered, this.#ownDurable)

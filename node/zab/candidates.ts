@@ -1,7 +1,8 @@
 /**
- * Decides which members one election passes over, because they have just failed to lead (decision
- * 18). A member is passed over only while the other voters are a quorum without it, and only for a
- * limited time: it may hold the only copy of the newest history that can be reached.
+ * Decides which members an election passes over, meaning that it doesn't vote for them, because
+ * they have just failed to lead (decision 18). A member is passed over only while the other voters
+ * are a quorum without it, and only for a limited time: it may be the only reachable member with
+ * the newest history.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -19,7 +20,7 @@ export class Candidates {
   }
 
   /**
-   * The members that this one passes over because it has seen them fail itself, as bits for
+   * The members that this one passes over because it has itself seen them fail to lead, as bits for
    * `Stance.passesOver`.
    */
   get ownObjections(): number {
@@ -35,7 +36,7 @@ export class Candidates {
     this.#objections.set(from, objections)
   }
 
-  /** Returns whether the members that are passed over have changed. */
+  /** Recomputes which members are passed over, and returns whether that list has changed. */
   review(takesPart: (id: PeerId) => boolean): boolean {
     const { disk, failedLeaders, members, options } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
@@ -60,7 +61,10 @@ export class Candidates {
     return true
   }
 
-  /** Returns whether all members stand again, because the others have found no leader in time. */
+  /**
+   * Makes all members candidates again if no leader has been found in time without those that were
+   * passed over. Returns whether it did so.
+   */
   readmitAfter(elapsedMs: number): boolean {
     const { failedLeaders } = this.#core
     if (this.#passedOver.length === 0 || elapsedMs < failedLeaders.patienceMs) return false

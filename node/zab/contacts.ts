@@ -13,7 +13,8 @@ const CONTACTS_MAX = 1024
 
 interface Contact {
   /**
-   * True if the member sends no disk report, and so reads none either. That includes version 0.1.0.
+   * True if the member sends no disk report, and therefore reads none either. That applies to
+   * Apache and to version 0.1.0.
    */
   readonly isApache: boolean
   readonly hasLeader: boolean
@@ -36,8 +37,9 @@ export class Contacts {
   }
 
   /**
-   * Whether the member's process seems to have ended. That can't be told for Apache's members: they
-   * close all election connections in a reconfig, and open their quorum port only once they lead.
+   * Whether the member's process seems to have ended. We can't tell for Apache's members, because
+   * they close all election connections in a reconfig, and open their quorum port only once they
+   * lead.
    */
   hasExited(id: PeerId): boolean {
     return this.#unreachable.has(id) && this.#leftAsOurs.has(id)
@@ -75,7 +77,10 @@ export class Contacts {
     return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
   }
 
-  /** Whether the member ignores a voter that asks what it thinks of its leader. */
+  /**
+   * Whether the member doesn't answer when a voter asks about its contact with its leader
+   * (`Stance`).
+   */
   givesNoStance(id: PeerId): boolean {
     return this.#withoutStance.has(id)
   }

@@ -73,7 +73,7 @@ export class Core {
   #sent: QuorumPacket[] = []
   #appended: Entry[] = []
 
-  /** Without `readTree`, every transaction is assumed to create a znode. */
+  /** Without `readTree`, the disk report assumes that every transaction has created a znode. */
   constructor(
     options: ZabOptions,
     state: DurableState,
@@ -104,8 +104,8 @@ export class Core {
   }
 
   /**
-   * Whether this member is an observer in the configuration in force. An unlisted member isn't one,
-   * unless it is pinned.
+   * Whether this member is an observer in the configuration in force. A member that the
+   * configuration doesn't list is an observer only if `observer.pinned` is set.
    */
   get isObserver(): boolean {
     return this.members.isObserver(this.me) ?? this.options.isPinnedObserver
@@ -146,7 +146,10 @@ export class Core {
     this.#out.push({ do: 'send', to, packets: this.#sent })
   }
 
-  /** Logs a proposal and then acknowledges it. Consecutive ones become one effect. */
+  /**
+   * Appends a proposal to the transaction log and then acknowledges it. Consecutive proposals
+   * become one effect.
+   */
   appendAndAck(entry: Entry, ackTo: LinkId, isRun: boolean): void {
     const last = this.#out.at(-1)
     if (last?.do === 'append' && last.entries === this.#appended && last.ackTo === ackTo) {
@@ -182,7 +185,10 @@ export class Core {
     this.#departure ??= { reason, next, reload }
   }
 
-  /** Ends the role because its leader has failed. The next election lets others go first. */
+  /**
+   * Ends the role because its leader has failed. The next election prefers other candidates to that
+   * leader.
+   */
   leaveFailed(leader: PeerId, reason: string): void {
     if (!this.isLeaving) this.failedLeaders.add(leader)
     this.leave(reason)
@@ -207,7 +213,10 @@ export class Core {
     return { ...this.disk.report(this.#readTree()), ...this.survey.standing }
   }
 
-  /** Logs once whether a recovery that the sender reports replaces this member's data, and why. */
+  /**
+   * Stores the sender's disk report. If it shows a new recovery, logs whether that recovery
+   * replaces this member's data, and why.
+   */
   hearReport(from: PeerId, report: DiskReport | undefined): void {
     const knownEpoch = this.survey.reports.get(from)?.recovery?.epoch
     this.survey.hear(from, report)
@@ -230,7 +239,8 @@ export class Core {
     const counts = ([id, { ensembleId }]: readonly [PeerId, DiskReport]): boolean => {
       if (id === me) return true
       if (options.hasOracle && !isForeign(ensembleId, disk.ensembleId)) return false
-      // The administrator has declared that the voters start from scratch.
+      // The administrator has declared that the voters start from scratch, so ignore the disks of
+      // observers.
       if (options.isEmptyTrusted && this.history.last === 0n) return members.isVoter(id)
       return members.isListed(id)
     }
@@ -275,8 +285,8 @@ export class Core {
   }
 
   /**
-   * Without reconfig, the roles of a recovery count instead of those in zoo.cfg. Returns whether a
-   * role changed.
+   * If reconfig is disabled, applies the roles that a recovery has assigned, which override those
+   * in zoo.cfg. Returns whether a role changed.
    */
   useRoles(recovery: Recovery | undefined): boolean {
     const { filed, isReconfigEnabled } = this.members
@@ -291,10 +301,11 @@ export class Core {
   }
 
   /**
-   * Makes the configuration last seen that of the newest reconfig in the log, unless that one is in
-   * force already. Call this after `OwnDisk.load`. A crash can leave the two apart: a configuration
-   * becomes durable before its transaction, so it may exist without it. The log may also hold a
-   * reconfig whose configuration file was lost.
+   * Sets the last seen configuration to that of the newest reconfig in the transaction log, unless
+   * that reconfig is already in force. Call this after `OwnDisk.load`. After a crash, the
+   * configuration file and the log may disagree. The file is written before the reconfig's
+   * transaction, so it may exist without that transaction. The log may also hold a reconfig whose
+   * file was lost.
    */
   alignProposal(): void {
     const { history, members } = this
@@ -305,8 +316,8 @@ export class Core {
     const version = members.proposed?.version as Zxid | undefined
     if (version === undefined || version <= history.base || history.has(version)) return
     members.forgetProposal()
-    // Remove the proposed configuration from disk too. Once the history has passed its version, a
-    // restart could not tell that it was never committed.
+    // Remove the proposed configuration from disk too. Once the log has grown beyond its version, a
+    // restarted member couldn't tell that this configuration was never committed.
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 
@@ -344,10 +355,11 @@ export class Core {
   }
 
   /**
-   * Returns the configuration to announce in votes. A pinned observer leaves out a version that no
-   * reconfig has made. An Apache voter with reconfig disabled stays at version 0. It restarts its
-   * election for every vote with a higher version, unless all addresses resolve as they did before,
-   * which they don't after a pod was replaced.
+   * Returns the configuration to announce in votes. A pinned observer announces version 0, unless
+   * the version comes from a reconfig. The reason is that an Apache voter with reconfig disabled
+   * stays at version 0, and restarts its election for every vote with a higher version. It skips
+   * the restart only if all addresses resolve as before, which they don't after a pod has been
+   * replaced.
    */
   #announced(config: Membership): Membership {
     const isStatic = counterOf(config.version as Zxid) === 0

@@ -1,8 +1,8 @@
 /**
- * The leader spares the followers that it does not need for a quorum: they get each proposal
- * together with its commit. They wake up once for a write instead of twice, and no commit waits for
- * them to log it (`LogWriter.flushLater`). When a commit is late, proposals go to all followers at
- * once.
+ * Saves work for the followers that the leader doesn't need for a quorum. These spared followers
+ * get each proposal together with its commit. So they wake up once for a write instead of twice,
+ * and no commit waits for them to log it (`LogWriter.flushLater`). When a commit is late, proposals
+ * go to all followers at once.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
@@ -19,12 +19,17 @@ const CREDIT_MAX = 1000
  * work.
  */
 const BUSY_IN_FLIGHT = 8
-/** A choice of followers lasts for `deferAfterCommits` times this many commits. */
+/**
+ * The choice of which followers to spare lasts for this factor times `deferAfterCommits` commits.
+ */
 const TERM_FACTOR = 32
 
 interface Follower {
   readonly handle: LearnerHandle
-  /** How many of the latest commits it had acknowledged in time. */
+  /**
+   * How many of the latest proposals this follower had acknowledged by the time they were
+   * committed.
+   */
   commitsInTime: number
 }
 
@@ -90,7 +95,8 @@ export class DeferredProposals {
 
   /**
    * Call this after commits. `isQuick` says that this member's disk synced almost instantly. The
-   * other disks are then assumed to be as quick, and a race between them would gain nothing.
+   * other disks are then assumed to be as quick, so sending proposals to all followers wouldn't
+   * make commits any faster.
    */
   afterCommits(isQuick: boolean): void {
     if (this.#credit < CREDIT_MAX) this.#credit++
@@ -104,12 +110,18 @@ export class DeferredProposals {
     if (isQuick && undelivered === 0 && this.#left <= 0 && this.#credit >= 0) this.#choose()
   }
 
-  /** Called every half tick. Ages the choice, which would last for hours if commits are rare. */
+  /**
+   * Called every half tick. Brings the end of the current choice of followers closer, because it
+   * would otherwise last for hours if commits are rare.
+   */
   onTick(): void {
     if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits
   }
 
-  /** Asks the quickest followers from now on, as many as make a quorum with this member. */
+  /**
+   * Chooses the followers that get proposals at once from now on: the quickest ones, and just
+   * enough of them to form a quorum with this member.
+   */
   #choose(): void {
     const { history, me, members, options } = this.#core
     // An open reconfig needs the acks of two quorums.

@@ -12,9 +12,9 @@ const SLOT_BYTES = 20
 
 /**
  * Stores entries as bytes in a few chunks, oldest first. There is an entry for every transaction.
- * As objects they would live just long enough for the garbage collector to promote them, which
- * makes them as expensive as an object can be. An entry continues from one chunk into the next, so
- * all chunks have one size, and a full history reuses them instead of allocating.
+ * As objects, they would live just long enough to be moved to V8's old generation and then die,
+ * which is the most expensive case for the garbage collector. An entry continues from one chunk
+ * into the next, so all chunks have one size, and a full history reuses them instead of allocating.
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)
@@ -22,7 +22,10 @@ export class DeliveredEntries {
   #chunkOf = new Int32Array(FIRST_SLOTS)
   #offsets = new Int32Array(FIRST_SLOTS)
   #lengths = new Int32Array(FIRST_SLOTS)
-  /** The columns are rings; their length is a power of two. */
+  /**
+   * The four arrays above are ring buffers that begin at this index. Their length is a power of
+   * two.
+   */
   #start = 0
   #count = 0
   /** The chunks, oldest first. The first one has the number `#firstChunk`. */

@@ -28,7 +28,7 @@ export class Delivery {
 
   /**
    * Delivers up to `upTo`, which may grow from one call to the next. Returns false if the rest does
-   * not fit into one turn; then the alarm `catchUp` follows.
+   * not fit into one turn; in that case it sets the alarm `catchUp`.
    */
   proceed(upTo: Zxid): boolean {
     const { history, options } = this.#core
@@ -67,8 +67,9 @@ function newer(one: Membership | undefined, other: Membership | undefined): Memb
 
 /**
  * Whether every transaction of the epochs before `epoch` that will ever be committed is delivered.
- * A leader sends them before NEWLEADER, as committed. An Apache observer master serves before it
- * has delivered all of them itself: then only a transaction of `epoch` proves it.
+ * A leader sends them before NEWLEADER, as committed. But an Apache observer master starts serving
+ * before it has delivered all of them itself. With such a master, only a delivered transaction of
+ * `epoch` proves that none is missing.
  */
 export function isHistoryWhole(history: History, epoch: number, isMasterSlow: boolean): boolean {
   const { delivered, nextToDeliver } = history

@@ -1,7 +1,7 @@
 /**
  * What consensus asks of its caller, which executes the effects of one step in order. Actions that
- * must happen in order are one effect: an ack is part of the write that it confirms, so it cannot
- * leave before the data is durable (ZOOKEEPER-3911, 4646).
+ * depend on each other form one effect. For example, an ack is part of the write that it confirms,
+ * so it cannot leave before the data is durable (ZOOKEEPER-3911, 4646).
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
@@ -24,8 +24,8 @@ export type Facts = Readonly<Record<string, string | number | bigint | undefined
 export type Step =
   /**
    * Truncate the log after `log` and delete every snapshot above `tree` (ZOOKEEPER-4837). `tree` is
-   * at most `log`. If the tree in memory is ahead of `tree`, rebuild it as it was there. Fails with
-   * `notTruncated` unless both name the end of a transaction on disk.
+   * at most `log`. If the tree in memory is ahead of `tree`, rebuild it as of that zxid. Fails with
+   * `notTruncated` unless both zxids are transactions on disk.
    */
   | { readonly step: 'truncate'; readonly log: Zxid; readonly tree: Zxid }
   /**
@@ -40,11 +40,14 @@ export type Step =
   | { readonly step: 'currentEpoch'; readonly epoch: number }
   /** Records the ensemble that the data belongs to. */
   | { readonly step: 'ensembleId'; readonly id: bigint }
-  /** Records a recovery. What the log has lost before it is no longer missing. */
+  /**
+   * Records a recovery. Transactions that the log lost before the recovery no longer count as
+   * missing.
+   */
   | { readonly step: 'lineage'; readonly lineage: Lineage }
   /**
-   * Copies log and snapshots to a folder beside them and names that folder in the member's log. The
-   * next steps truncate or replace data that the ensemble does not have.
+   * Copies the transaction logs and snapshots to a folder next to them, and logs that folder's
+   * name. The next steps truncate or replace data that the ensemble does not have.
    */
   | { readonly step: 'setAside'; readonly reason: string }
   /** Store the configuration last seen in `.dynamic.next`. */
@@ -114,8 +117,8 @@ export type Effect =
       readonly maxBytes: number
     }
   /**
-   * Close after everything that was sent before. No input of this link follows, not even
-   * `linkDown`.
+   * Close the link once everything queued on it has been sent. No further input comes from this
+   * link, not even `linkDown`.
    */
   | {
       readonly do: 'close'
@@ -129,7 +132,7 @@ export type Effect =
     }
   /**
    * Append to the log. When durable, send one ACK per entry to `ackTo`, if that link is still open,
-   * and report `durable`. In a run the ACK of the last durable entry is enough.
+   * and report `durable`. With `isRun`, the ACK of the last durable entry is enough.
    */
   | {
       readonly do: 'append'
@@ -149,13 +152,14 @@ export type Effect =
     }
   /**
    * Record beside the data that everything up to here was committed, once it is durable here too.
-   * Nothing waits for this record; a crash may lose the newest ones.
+   * Nothing waits for this record; a crash may lose its latest updates.
    */
   | { readonly do: 'remember'; readonly committed: Zxid; readonly lineage: Lineage }
   /** Apply committed transactions to the tree, in order. They may not be durable here yet. */
   | { readonly do: 'deliver'; readonly entries: readonly Entry[] }
   /**
-   * Apply uncommitted transactions to the tree, in order. No client may get an answer from them.
+   * Apply uncommitted transactions to the tree, in order. No client may get an answer that is based
+   * on them.
    */
   | { readonly do: 'deliverEarly'; readonly entries: readonly Entry[] }
   /**
@@ -218,7 +222,8 @@ export type Effect =
   /** On the leader, the answer to a `sync` input. */
   | { readonly do: 'synced'; readonly token: number }
   /**
-   * On a learner, answer the PING with this zxid and the sessions heard from, then forget those.
+   * On a learner, answer the PING with this zxid and the list of sessions that have been active,
+   * then clear that list.
    */
   | { readonly do: 'answerPing'; readonly link: LinkId; readonly zxid: Zxid }
   /** On a learner, the leader's answer to the oldest open sync or revalidation. */
@@ -229,9 +234,9 @@ export type Effect =
    */
   | { readonly do: 'activate'; readonly membership: Membership; readonly isProven: boolean }
   /**
-   * Count an event for the metrics. Either the synchronisation of a learner by `diff` or `snap`
-   * begins, and `running` of them are in progress. Or this leader stepped down because voters had
-   * left it (`voterLost`).
+   * Count an event for the metrics. `diff` and `snap` mean that the synchronisation of a learner
+   * begins, and `running` is the number of such synchronisations in progress. `voterLost` means
+   * that this leader stepped down because voters had left it.
    */
   | {
       readonly do: 'count'

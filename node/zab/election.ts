@@ -53,11 +53,14 @@ function agrees(a: Ballot, b: Ballot): boolean {
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 /**
- * The turn from which the member may ask an administrator. Earlier, reports from different moments
- * may contradict each other.
+ * The number of `notify` alarms after which the member may ask for an administrator's decision.
+ * Before that, reports from different moments may contradict each other.
  */
 const QUESTION_TURN = 3
-/** Until this many alarms have passed, a voter that wasn't heard may only be far away. */
+/**
+ * Until this many alarms have passed, a voter that hasn't been heard yet may just be far away, so
+ * it isn't considered absent.
+ */
 const HEARD_TURN = 2
 
 export class Election {
@@ -128,7 +131,10 @@ export class Election {
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
   }
 
-  /** Returns whether members stand again, because no leader was found without them. */
+  /**
+   * Makes members that had resigned or were passed over candidates again, if no leader was found
+   * without them. Returns whether it did so.
+   */
   #readmit(): boolean {
     const { options, voting } = this.#core
     if (voting.isResigned && this.#intervalMs > options.minNotificationMs) {
@@ -138,7 +144,7 @@ export class Election {
     return !this.#isWaiting && this.#candidates.readmitAfter(this.#elapsedMs)
   }
 
-  /** Returns whether other members are passed over than before. */
+  /** Recomputes which members are passed over, and returns whether that has changed. */
   #reviewCandidates(): boolean {
     return this.#candidates.review(id => {
       if (id === this.#core.me) return true
@@ -147,8 +153,9 @@ export class Election {
   }
 
   /**
-   * This member's first vote. If it is passed over itself, the vote names no leader but keeps its
-   * history, so it still supports only histories that are as good.
+   * This member's first vote. If this member is itself passed over, the vote names no leader. It
+   * keeps the member's epoch and zxid, so the member still supports only candidates whose history
+   * is at least as new.
    */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
@@ -170,11 +177,11 @@ export class Election {
   }
 
   /**
-   * Joins a leader that has a quorum together with the voters that are looking. Perhaps a link
-   * broke, or the leader was slow to open its port. Without this member the leader would give up
-   * and be elected again. Its claim alone is not enough, since an address in the configuration may
-   * be wrong: this member must have elected it in the same round, or both must be known to belong
-   * to one ensemble. Returns whether there is such a leader.
+   * Joins a leader that would have a quorum if the voters that are looking joined it. Perhaps a
+   * link broke, or the leader was slow to open its port. Without this member the leader would give
+   * up and be elected again. The leader's own claim isn't enough, because an address in the
+   * configuration may be wrong. This member must have elected that leader in the same round, or
+   * both must be known to belong to the same ensemble. Returns whether there is such a leader.
    */
   #joinInNeed(): boolean {
     const { disk, survey, voting } = this.#core
@@ -216,7 +223,7 @@ export class Election {
   }
 
   /**
-   * Checks the votes again after a member became unreachable, because there may be none left to
+   * Checks the votes again after a member became unreachable, because there may be no voter left to
    * wait for.
    */
   onPeerDown(): void {
@@ -226,8 +233,8 @@ export class Election {
   }
 
   /**
-   * Handles a member's disk report. Votes for a member that turns out to be unfit are taken back:
-   * safety rests on the promises of discovery, not on votes.
+   * Handles a member's disk report. Votes for a member that turns out to be unfit are taken back.
+   * That is safe, because safety depends on the promises made in the discovery phase, not on votes.
    */
   onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
@@ -240,7 +247,8 @@ export class Election {
       const start = changed === 'ownVote' ? this.#ownVote() : this.#proposal
       this.#voteAgain(start, 'what the disks hold')
     }
-    // The vote of a voter follows its report, and may be a better one.
+    // Don't decide on a voter's report alone. Its vote is handled next, and may be better than the
+    // current proposal.
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
   }
 
@@ -268,9 +276,10 @@ export class Election {
   }
 
   /**
-   * Whether the sender is in a later round and has no candidate, but would repeat a vote of its own
-   * round. The others must join that round to get its vote. It is an observer that an open reconfig
-   * makes a voter, a voter whose history is in conflict, or a voter that lets the others go first.
+   * Whether the sender is in a later round and has no candidate of its own, but would support a
+   * candidate that is proposed in that round. The other members must join that round to get its
+   * vote. Such a sender is an observer that an open reconfig makes a voter, a voter whose history
+   * is in conflict, or a voter that is passed over.
    */
   #isAheadWithoutVote(from: PeerId, { leader, round, stance, state, zxid }: Notification): boolean {
     const { disk, members, voting } = this.#core
@@ -380,8 +389,9 @@ export class Election {
    * Whether a quorum of any known configuration follows an established leader. One configuration is
    * enough, because following is always safe. If both had to agree, a member that has seen a
    * reconfig which the others never committed would stay out for ever. With an oracle, one of two
-   * voters leads alone. A leader that has just failed this member must really serve its quorum, or
-   * the voters that leave it would keep drawing each other back.
+   * voters leads alone. If this member has just seen the leader fail, the quorum must also confirm
+   * that the leader serves them. Otherwise the voters that leave that leader would keep drawing
+   * each other back to it.
    */
   #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
@@ -531,7 +541,10 @@ export class Election {
   }
 }
 
-/** Whether the sender's leader serves it. Members that can't tell are taken at their word. */
+/**
+ * Whether the sender reports that its leader serves it. A member that sends no stance is assumed to
+ * be served.
+ */
 function isContent({ stance }: Ballot): boolean {
   return stance === undefined || (stance.isServed && !stance.doubts)
 }

@@ -54,17 +54,17 @@ export class EpochProposal {
 }
 
 /**
- * A voter that begins an epoch alone skips at least this many. A stale voter begins fewer epochs
- * than that, so it does not catch up.
+ * A voter that begins an epoch alone skips at least this many epochs. The other, outdated voter
+ * begins fewer epochs than that, so it can't catch up.
  */
 const LONE_STRIDE = 16
 
 /**
- * The epoch that one of two voters begins without the other. `place` (0 or 1) is its place among
- * the two. If the oracle does not know which voter has the newest history, both may continue alone
- * from the same past, one after the other. With equal epochs their transactions would have equal
- * zxids. Each voter would mistake the other's transactions for its own, and their trees would
- * differ for ever, as Apache's do.
+ * The epoch that one of two voters begins without the other. `place` (0 or 1) is its position among
+ * the two voters, and makes sure that they never choose the same epoch. If the oracle does not know
+ * which voter has the newest history, both may continue alone from the same state, one after the
+ * other. With equal epochs their transactions would have equal zxids. Each voter would mistake the
+ * other's transactions for its own, and their trees would differ for ever, as Apache's do.
  */
 export function loneEpoch(next: number, place: number): number {
   return (Math.floor(next / LONE_STRIDE) + 2) * LONE_STRIDE + place

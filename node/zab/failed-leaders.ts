@@ -22,9 +22,9 @@ export class FailedLeaders {
 
   /**
    * How long an elected leader may go without progress, and how long an election passes members
-   * over. After one failure, further members of a broken minority get half the time, so that their
-   * waits don't add up. When more than a minority has failed, the network or the disks are slow for
-   * all members, so each further failure doubles the time.
+   * over. After the first failure, the time is halved as long as only a minority has failed, so
+   * that the waits for several broken members don't add up. When more than a minority has failed,
+   * the network or the disks are slow for all members, so each further failure doubles the time.
    */
   get patienceMs(): number {
     const { initLimitTicks, leaderTimeoutMs, tickTimeMs } = this.#options
@@ -35,7 +35,7 @@ export class FailedLeaders {
     return Math.min(leaderTimeoutMs * 2 ** (this.#failures - minority), mostMs)
   }
 
-  /** The most recent failure comes first. */
+  /** The members that have failed to lead, most recent first. */
   get ids(): readonly PeerId[] {
     return this.#ids
   }
@@ -51,7 +51,7 @@ export class FailedLeaders {
     this.#ids = [id, ...this.#ids.filter(each => each !== id)]
   }
 
-  /** Lets all members stand again, after the others have found no leader among themselves. */
+  /** Makes all members candidates again, after the others have found no leader among themselves. */
   forgive(): void {
     this.#ids = []
   }

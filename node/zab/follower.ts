@@ -13,7 +13,7 @@ import type { ObserverMaster } from './observer-master.ts'
 
 export class Follower {
   readonly #core: Core
-  /** Passes on what is delivered, if this member serves observers. */
+  /** Passes delivered transactions on to observers, if this member is an observer master. */
   relay: ObserverMaster | undefined = undefined
   /** Whether a COMMIT from the leader also commits all proposals before it. */
   takesRuns = false

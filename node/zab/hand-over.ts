@@ -4,8 +4,8 @@
  * the successor has all of it, names that voter to all learners and steps down. The others connect
  * directly to the new leader. Discovery and synchronisation are those of any other leader, so
  * safety does not depend on the appointment. Apache members see the link close and start an
- * election. The former leader is a candidate in it only if no other leader is found, and never if
- * it is stopping.
+ * election. The former leader is a candidate in that election only if no other leader is found, and
+ * never if it is stopping.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
@@ -48,7 +48,10 @@ export class HandOver {
     core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
-  /** Whether the leader has no answer left to wait for, and may stop proposing. */
+  /**
+   * Whether the leader may stop proposing, because a candidate has answered or there is no
+   * candidate to wait for.
+   */
   get mayBegin(): boolean {
     const candidates = this.#candidates()
     return candidates.length === 0 || candidates.some(handle => this.#hasAnswered(handle))

@@ -1,7 +1,7 @@
 /**
- * What a leader's pings tell its learners (`leader-watch.ts`): how long its silence may last, and
- * whether it is stuck. A leader that can send but not receive, or that reaches only voters whose
- * disks hang, would otherwise keep its followers until syncLimit.
+ * What a leader's pings tell its learners (`leader-watch.ts`): how long the leader may be silent,
+ * and whether it is stuck. A leader that can send but not receive, or that reaches only voters
+ * whose disks hang, would otherwise keep its followers until syncLimit.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { withNotes } from '../../lib/wire/records/ping-notes.ts'
@@ -11,7 +11,7 @@ import { AlarmName } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** Learners begin to doubt after two missed pings, and give up after four. */
+/** Learners begin to doubt their leader after two missed pings, and give up after four. */
 const PINGS_IN_TIMEOUT = 4
 /** A leader is stuck when a whole half tick has passed without an answer or a commit. */
 const STUCK_HALF_TICKS = 2

@@ -21,8 +21,8 @@ export function isSuccessor(last: Zxid, next: Zxid): boolean {
 }
 
 /**
- * How many delivered entries are kept for learners that were away: at least `count`, and more while
- * they fit.
+ * How many delivered entries are kept for learners that were away: at least `count`, and more as
+ * long as they fit into `maxBytes`.
  */
 export interface HistoryLimits {
   readonly count: number
@@ -39,7 +39,10 @@ export class History {
   #base: Zxid
   #last: Zxid
   #delivered: Zxid
-  /** The terms. The newest one ends at `#last`, which isn't kept up to date in this list. */
+  /**
+   * The terms of this history. The newest term really ends at `#last`, but its `last` field isn't
+   * updated with each entry.
+   */
   #terms: Terms = []
 
   constructor(limits: HistoryLimits, base: Zxid) {
@@ -135,7 +138,10 @@ export class History {
     return low
   }
 
-  /** Whether a history that ends with `zxid` is a prefix of this one, as far as is remembered. */
+  /**
+   * Whether a history that ends with `zxid` is a prefix of this one, as far as the entries in
+   * memory can tell.
+   */
   has(zxid: Zxid): boolean {
     if (zxid === this.#base || zxid === this.#last) return true
     const index = this.indexAfter(zxid)
@@ -206,7 +212,10 @@ export class History {
     return entry
   }
 
-  /** Moves the mark: entries up to `delivered` are delivered, later ones are open again. */
+  /**
+   * Moves the boundary between the two kinds of entries: entries up to `delivered` are delivered,
+   * later ones are open again.
+   */
   #deliveredAre(delivered: Zxid): void {
     const count = this.indexAfter(delivered)
     while (this.#past.count < count) this.#deliverOne()

@@ -51,8 +51,8 @@ export interface DurableState {
    */
   readonly ensembleId?: bigint | undefined
   /**
-   * A transaction that was committed and is in the log. It may lag behind the last commit, but is
-   * never ahead of it. It is undefined if no commit is known.
+   * A transaction that was committed and is in the log. This zxid may lag behind the last commit,
+   * but is never ahead of it. It is undefined if no commit is known.
    */
   readonly committed?: Zxid | undefined
   /**
@@ -62,7 +62,10 @@ export interface DurableState {
   readonly isIncomplete?: boolean
   /** If the disk is incomplete because its log had a hole, a transaction after that hole. */
   readonly holeUpTo?: Zxid | undefined
-  /** What the disk records about the origin of its history. Its terms count only with `recent`. */
+  /**
+   * What the disk records about the origin of its history. Its terms are used only if `recent` is
+   * set too.
+   */
   readonly lineage?: Lineage | undefined
   /**
    * The newest entries of the log, ending with lastLogged and reaching back to `delivered` at
@@ -97,11 +100,11 @@ export interface RecoveryOrder {
 export interface HandOverRequest {
   /** The wanted successor. If undefined, any synchronised voter will do. */
   readonly to: PeerId | undefined
-  /** Voters that succeed only if no other voter can. */
+  /** Voters that are chosen as the successor only if no other voter can take over. */
   readonly avoided?: readonly PeerId[]
   /**
    * Set if the leader hands over because it is slow. The successor gets this much more time for its
-   * answers, and if an election follows after all, the leader lets the others go first.
+   * answers, and if an election follows after all, the leader prefers other candidates to itself.
    */
   readonly extraWaitMs?: number
 }
@@ -123,7 +126,10 @@ export const AlarmName = {
   catchUp: 'catchUp',
   /** Proposals that were sent to some followers only should be committed by now. */
   deferred: 'deferred',
-  /** The next leader should have answered its predecessor, or shown its learner that it is up. */
+  /**
+   * The deadline in a hand-over. On the old leader, the successor should have answered by now. On a
+   * learner, the successor should have shown that it is up.
+   */
   handOver: 'handOver',
 } as const
 /**
@@ -202,9 +208,10 @@ export type Input =
   /** On the leader, the pipeline's answer to a learner's REVALIDATE. */
   | { readonly on: 'answer'; readonly link: LinkId; readonly packet: QuorumPacket }
   /**
-   * On the leader, a sync request. With a link, it is for a client of that learner, and SYNC on the
-   * link answers it. Without one, it is for a client of this member, and `synced` with the same
-   * token answers it. It comes after the proposals of every earlier request.
+   * On the leader, a sync request. If `link` is set, the request comes from a client of that
+   * learner, and is answered with a SYNC packet on the link. Otherwise it comes from a client of
+   * this member, and is answered with the effect `synced` and the same token. This input comes
+   * after the proposals of all earlier requests.
    */
   | { readonly on: 'sync'; readonly token: number; readonly link: LinkId | undefined }
   /** On the leader, a request to hand over to `to`, or to any synchronised voter. */

@@ -1,4 +1,4 @@
-/** How far a leader has come. */
+/** The phases that a leader goes through. */
 export type LeaderPhase =
   /** The leader collects the epochs that its learners have accepted. */
   | 'discovery'

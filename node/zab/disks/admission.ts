@@ -1,7 +1,8 @@
 /**
  * Decides what a learner does with its data when it meets its leader. It either uses the data,
- * replaces it with a snapshot, or stays out and leaves it alone (consensus.md "Wrong disks"). The
- * terms of the two disks usually decide. If they can't, a checksum and the leader's snapshot do.
+ * replaces it with a snapshot, or stays out and leaves it alone (consensus.md "Wrong disks").
+ * Comparing the terms of the two disks (`terms.ts`) usually decides. Otherwise a checksum and the
+ * leader's snapshot decide.
  */
 
 import { unreachable } from '../../../lib/base/invariant.ts'
@@ -51,7 +52,10 @@ export class DiskAdmission {
    * used.
    */
   #needsSnapshot = false
-  /** True if only the leader's snapshot can show whether its history continues this one. */
+  /**
+   * True if only the leader's snapshot can show whether the leader's history continues this
+   * member's.
+   */
   #isOnTrial: boolean
 
   constructor(core: Core, decision: Decision) {
@@ -65,8 +69,8 @@ export class DiskAdmission {
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
-    // The leader was elected for its data, although its vote ranks lower. It would step down for a
-    // learner that reports a newer history.
+    // The leader was elected because of its data, although its epoch and zxid are lower than ours.
+    // It would step down if we reported our newer history, so ask for a snapshot instead.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
       const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -78,7 +82,8 @@ export class DiskAdmission {
   /**
    * The ensemble id that the data will have after the synchronisation. If the leader has none, this
    * member cannot prove that its former identity is the ensemble's, so that identity is no longer
-   * final. The member still keeps it as a proposal, so that the next leader need not choose anew.
+   * final. The member still keeps it as a proposal, so that the next leader doesn't have to choose
+   * a new id.
    */
   get ensembleId(): bigint {
     const { ensembleId } = this.#own
@@ -116,7 +121,8 @@ export class DiskAdmission {
       return false
     }
     if (epoch < currentEpoch && resync === undefined) {
-      // A quorum follows that leader, so no quorum can have entered the epoch recorded here.
+      // A quorum follows that leader, so no quorum can have entered the higher epoch that this disk
+      // records.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
       const isReported = survey.reports.has(Number(this.#decision.leader))
       const isOurs = isSameEnsemble(this.#own.ensembleId, this.#decision.ensembleId)
@@ -182,7 +188,8 @@ export class DiskAdmission {
 
   /**
    * Whether the leader is an Apache member that was elected by different voters than this member's
-   * committed ones. If reconfigs led to those voters, it holds every acknowledged change.
+   * committed ones. If those voters result from reconfigs, that leader holds every acknowledged
+   * change.
    */
   get #isOfOtherVoters(): boolean {
     const { members, survey } = this.#core
@@ -192,7 +199,8 @@ export class DiskAdmission {
   /** Whether a snapshot may replace the local tree. */
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     const { ensembleId, last, terms, znodes } = this.#own
-    // The end of this log may explain a difference, unless the leader has that end too.
+    // The two trees may differ just because this member's log ends with transactions that the
+    // leader lacks. `isPrefix` rules that explanation out.
     const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
     const isHeld = holdsLastWrite(this.#leader, this.#own)
     if (znodes === 0 || (isHeld && !(continues === 'no' && isPrefix))) return true
@@ -209,7 +217,8 @@ export class DiskAdmission {
     if (!isRepair && (continues === 'no' || (hasForeignId && continues !== 'yes'))) {
       return this.#object(DIFFERS, true)
     }
-    // The tree is foreign, or clients have deleted everything. Only the identity shows which.
+    // The snapshot has none of our znodes. Either it is from another ensemble, or clients have
+    // deleted everything. Only the ensemble id shows which.
     if (continues === 'unrelated' && !isOurs) {
       this.#setAside ??= 'the leader has none of the znodes here'
     } else if (continues === 'no' || continues === 'unclear') this.#setAside ??= DIFFERS
@@ -217,7 +226,10 @@ export class DiskAdmission {
     return true
   }
 
-  /** Whether a DIFF or TRUNC would start from a transaction that the leader does not have. */
+  /**
+   * If a DIFF or TRUNC would start from a transaction that the leader doesn't have, leaves the
+   * leader in order to ask for a snapshot. Returns whether it did so.
+   */
   asksForSnapshot(): boolean {
     if (!this.#needsSnapshot || this.#core.disk.resync !== undefined) return false
     this.#core.disk.requireSnapshot({ isOnTrial: this.#isOnTrial, setAside: this.#setAside })
@@ -260,12 +272,13 @@ export class DiskAdmission {
 
   /**
    * Handles a local tree that differs from the leader's although the zxids match. A snapshot
-   * repairs that, at most once an epoch: if the digests differ again, the leader computes them in
-   * another way.
+   * repairs that, at most once per epoch. If the digests still differ after the snapshot, the
+   * leader must be computing them differently.
    */
   onWrongTree(epoch: number): void {
-    // This member may be elected before it is repaired. A DIFF would then leave Apache learners
-    // with another tree, and they continue to serve when their digest differs.
+    // Stop trusting other members' disks, in case this member is elected before it is repaired. A
+    // DIFF would leave Apache learners with a tree that differs from this member's, and they keep
+    // serving even when their digest differs.
     this.#core.survey.doubtDisk(undefined)
     const reason = 'the tree differs from that of the leader'
     if (!this.#core.disk.repairTree(epoch, reason)) return
@@ -275,8 +288,8 @@ export class DiskAdmission {
 
   /**
    * Called when the leader's history would drop acknowledged changes. Returns true only if an
-   * administrator or an oracle has allowed that. A quorum of the committed voters behind an Apache
-   * leader counts as a decision, because `zk recover` can't be sent to such a leader.
+   * administrator or an oracle has allowed that. It also counts as allowed if a quorum of the
+   * committed voters follows an Apache leader, because `zk recover` can't be sent to such a leader.
    */
   #object(what: string, isDifferent: boolean): boolean {
     const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)

@@ -22,7 +22,10 @@ export interface CommonPoint {
 
 export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, entry: undefined }
 
-/** `peer` is the end of the learner's log, and `max` the last transaction that it will be sent. */
+/**
+ * Finds the newest transaction that the leader and a learner may have in common. `peer` is the end
+ * of the learner's log, and `max` the last transaction that the learner will be sent.
+ */
 export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoint {
   const newest = peer < max ? peer : max
   if (newest < history.base) return NO_COMMON_POINT
@@ -51,7 +54,7 @@ export interface AncestryEvidence {
   readonly isSameTxn: boolean | undefined
 }
 
-/** What following the leader means for the learner's data. These names appear in the log. */
+/** What following the leader means for the learner's data. These names appear in log messages. */
 export type AncestryFinding =
   | 'would truncate acknowledged writes'
   | 'leader lacks acknowledged writes'
@@ -87,7 +90,10 @@ export function needsSnapshot(evidence: AncestryEvidence): boolean {
   return isUnproven(evidence) && evidence.own.last > 0n
 }
 
-/** Whether the terms prove that the leader has the last write of `own`, from before `epoch`. */
+/**
+ * Whether the terms prove that the leader has the last write of the learner's disk, and that this
+ * write is from before `epoch`.
+ */
 export function holdsLastWrite(
   leader: DiskReport | undefined,
   { lastWrite, terms, znodes }: DiskReport,
@@ -99,8 +105,8 @@ export function holdsLastWrite(
 }
 
 /**
- * Whether the leader has a different ensemble id, and neither the checksum nor the terms show a
- * common past.
+ * Whether the leader has a different ensemble id, and neither the checksum nor the terms show that
+ * the two histories have a transaction in common.
  */
 function isUnproven(evidence: AncestryEvidence): boolean {
   const { common, isSameTxn, leaderId, own } = evidence

@@ -76,7 +76,10 @@ export class DiskRules {
     return !this.#verdict.unfit.has(Number(leader))
   }
 
-  /** Whether this member has withdrawn the vote, which Apache's members may still pass on. */
+  /**
+   * Whether the vote is for this member although it has withdrawn as a candidate. Apache's members
+   * may still pass such a vote on.
+   */
   isWithdrawn({ leader }: Vote): boolean {
     return Number(leader) === this.#core.me && this.#core.disk.isRecoverySuspended
   }
@@ -97,7 +100,9 @@ export class DiskRules {
     else this.#overheard.set(from, vote)
   }
 
-  /** Returns whether this member loses its vote, because it is empty and the sender is not. */
+  /**
+   * Returns whether this member loses its vote, because its disk is empty and the sender's is not.
+   */
   loseVoteBy({ zxid }: Notification): boolean {
     if (zxid <= 0n || !this.#core.disk.seeHistory()) return false
     this.#core.note('no vote for an empty disk', {
@@ -110,8 +115,9 @@ export class DiskRules {
 
   /**
    * Returns whether this member gets its vote back, because an administrator has chosen the sender.
-   * The sender must have entered no epoch since. Later this disk may have acknowledged and lost
-   * transactions that the decision does not cover.
+   * That requires that the sender hasn't entered a new epoch since the recovery. In a later epoch,
+   * this member may have acknowledged and then lost transactions, which the administrator's
+   * decision doesn't cover.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
@@ -123,10 +129,11 @@ export class DiskRules {
   }
 
   /**
-   * Gives this member its vote back once every other voter has been heard. Before that, the vote of
-   * a member that has lost history could help to discard committed transactions whose only other
-   * holder is away. Afterwards, no better history can appear. Returns the other voters' votes if
-   * the vote was given back.
+   * Gives this member its vote back once every other voter has been heard. This member has lost
+   * transactions. If it voted earlier, it could help to elect a leader without some committed
+   * transactions, because the only other member that has them is away. Once all voters have been
+   * heard, no better history can appear. Returns the other voters' votes if the vote was given
+   * back.
    */
   regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
     const { disk, members, me, history, survey } = this.#core
@@ -144,8 +151,9 @@ export class DiskRules {
 
   /**
    * Decides whether to stay out of an established ensemble without even promising an epoch, so that
-   * the disk remains untouched. A notification may be old, so it must also show changes that this
-   * member lacks. `DiskAdmission` decides all other cases, by what the leader says then.
+   * the disk remains untouched. The leader's notification may be old, so it isn't enough that it
+   * lacks this member's changes: it must also show changes that this member lacks. `DiskAdmission`
+   * decides all other cases, from what the leader reports after connecting.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
     const { options, survey } = this.#core

@@ -54,8 +54,9 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
 }
 
 /**
- * Explains how to give up a member's data. A member that kept the voters of a recovery would lead
- * with an empty tree, and spread that tree to the others.
+ * Explains how to give up a member's data. Its list of members must be reset too. If it kept the
+ * voters that a recovery has assigned, it would lead with an empty tree, and spread that tree to
+ * the others.
  */
 export function giveUpText(whom: string): string {
   return (

@@ -2,9 +2,10 @@
  * Tracks members that claim a different set of voters than this member, although no reconfig leads
  * to that set (consensus.md "Two ensembles").
  *
- * Members that start from a static file give it the version of their first epoch, with the counter
- * 0. That version is above every reconfig that they have forgotten, so it proves nothing. The disk
- * reports of zkcluster's members show what following them would cost. Apache's members send none.
+ * Members that start from a static file use the first zxid of their first epoch, whose counter is
+ * 0, as the configuration's version. That version is higher than that of any reconfig that they
+ * have forgotten, so it proves nothing. For zkcluster's members, the disk report shows which data
+ * would be lost by following them. Apache's members send no such report.
  */
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
@@ -18,7 +19,7 @@ export class OtherVoters {
   readonly #members: Members
   /** The version that each such member named last. */
   readonly #claims = new Map<PeerId, bigint>()
-  /** Versions under which a leader turned out to lack acknowledged changes. */
+  /** The configuration versions whose leader turned out to lack acknowledged changes. */
   readonly #refuted = new Set<bigint>()
 
   constructor(members: Members) {
@@ -48,7 +49,7 @@ export class OtherVoters {
 
   /**
    * Whether a member's claim is ignored. A static configuration is accepted only once the committed
-   * voters have no quorum without its members.
+   * voters can't form a quorum without the members that claim it.
    */
   isIgnored(id: PeerId): boolean {
     const { committed, proven } = this.#members

@@ -12,7 +12,9 @@ import { endingAt } from './terms.ts'
 
 /** Records that the next synchronisation must use a snapshot. */
 export interface Resync {
-  /** If true, the snapshot replaces the data only if it turns out to continue it. */
+  /**
+   * If true, the snapshot replaces the data only if it turns out to be a later state of that data.
+   */
   readonly isOnTrial: boolean
   /** Why the data must be set aside first, or undefined if it holds nothing of value. */
   readonly setAside: string | undefined
@@ -35,7 +37,8 @@ export class OwnDisk {
   /** True if another voter holds transactions, so the ensemble is not new. */
   #hasSeenHistory = false
   /**
-   * True if every other voter was heard in this election, so the best remaining history is known.
+   * True if every other voter was heard in this election, so this member knows which of them has
+   * the newest history.
    */
   #hasHeardAll = false
   /** True if a recovery at another member has accepted what this disk has lost. */
@@ -91,8 +94,8 @@ export class OwnDisk {
   }
 
   /**
-   * Epoch of an established leader that is lower than one promised to another leader. This member
-   * can only observe there, until the next epoch.
+   * Set if an established leader's epoch is lower than one that this member has promised to another
+   * leader. In that epoch, this member can only observe.
    */
   get observedEpoch(): number | undefined {
     return this.#observedEpoch
@@ -107,8 +110,9 @@ export class OwnDisk {
   }
 
   /**
-   * Whether the disk has no transaction and was never synchronised with a leader. Without a record
-   * the epoch files prove nothing: they may have outlived the log.
+   * Whether the disk has no transaction and was never synchronised with a leader. If `hasNoRecord`
+   * is true, the epoch files prove nothing, because the transaction log may have been deleted while
+   * they stayed.
    */
   get #isEmpty(): boolean {
     return this.#history.last === 0n && (this.#currentEpoch === 0 || this.hasNoRecord)
@@ -128,8 +132,8 @@ export class OwnDisk {
   }
 
   /**
-   * Whether the disk was evidently replaced. Such a member may help to elect one that has history,
-   * but must not become the leader itself.
+   * Whether the disk was evidently replaced. Such a member may help to elect a member that has
+   * data, but must not become the leader itself.
    */
   get isReplaced(): boolean {
     return this.#hasSeenHistory && this.isUnprovenEmpty
@@ -166,7 +170,10 @@ export class OwnDisk {
     return this.isBlank ? zxid(-1n) : this.#history.last
   }
 
-  /** Whether the log had a hole that no history with one of these ends can fill. */
+  /**
+   * Whether the transaction log had a gap that no other member can fill. `lasts` are the last zxids
+   * of the other members.
+   */
   hasHoleBeyond(lasts: readonly Zxid[]): boolean {
     const upTo = this.#holeUpTo
     return this.#isIncomplete && upTo !== undefined && lasts.every(last => last < upTo)
@@ -183,7 +190,8 @@ export class OwnDisk {
    */
   report(tree: TreeFacts): Omit<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const { last, terms } = this.#history
-    // A standalone member commits what it logs, and a leader all terms before its own.
+    // Some commits are known without a record. A standalone server commits whatever it logs, and a
+    // leader commits all earlier epochs before it proposes anything in its own.
     const proven = epochOf(last) === 0 ? last : (terms.at(-2)?.last ?? NO_ZXID)
     const committed = proven > this.#committed ? proven : this.#committed
     return {
@@ -274,8 +282,8 @@ export class OwnDisk {
   }
 
   /**
-   * Records that an administrator has accepted this history as it is. The new epochs arrive with
-   * the next `load`.
+   * Records that an administrator has accepted this history as it is. The accepted and current
+   * epochs are updated by the next `load`.
    */
   recover(ensembleId: bigint, recovery: Recovery): void {
     invariant(recovery.epoch > this.#acceptedEpoch, 'a recovery takes an epoch of its own')
@@ -288,8 +296,8 @@ export class OwnDisk {
 
   /**
    * Suspends a recovery after Apache's members have continued without the chosen disk. With its
-   * high epoch it would win their next election and undo their writes, so it isn't a candidate
-   * until an administrator decides again.
+   * high epoch, this member would win their next election and undo their writes. So it isn't a
+   * candidate until an administrator decides again.
    */
   suspendRecovery(): void {
     invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
@@ -346,7 +354,7 @@ export class OwnDisk {
 
   /**
    * Records the epoch in which this member can only observe. Pass undefined once the leader's epoch
-   * admits it again.
+   * is high enough for this member to vote again.
    */
   observe(epoch: number | undefined): void {
     invariant((epoch ?? -1) < this.#acceptedEpoch, 'a voter observes only below its promise')

@@ -42,8 +42,8 @@ export interface Situation {
 }
 
 /**
- * Whether sessions survive the recovery. Only a leader that keeps all its voters is sure to have
- * the znode of every lock.
+ * Whether sessions survive the recovery. They do only if the chosen member is the leader and keeps
+ * all its voters. Any other member may lack the znode of a lock that a client believes it holds.
  */
 export function keepsSessions(
   isLeading: boolean,
@@ -54,8 +54,9 @@ export function keepsSessions(
 }
 
 /**
- * Whether a new leader of this history must end all sessions. Their ends are the first transactions
- * after a recovery, so no session is newer until all of those are in the history.
+ * Whether a new leader of this history must end all sessions. The first transactions after a
+ * recovery close the old sessions. As long as some of those transactions are missing, every session
+ * is still an old one.
  */
 export function mustEndSessions({ recovery, terms }: Lineage): boolean {
   if (recovery?.scope === undefined) return false
@@ -66,9 +67,9 @@ export function mustEndSessions({ recovery, terms }: Lineage): boolean {
 }
 
 /**
- * Returns a token for the state that an administrator was shown. This member's disk must come
- * first. It changes with every recovery that the member hears of, but not with the writes that it
- * serves.
+ * Returns a token for the state that an administrator was shown. This member's disk must come first
+ * in `disks`. The token changes with every recovery that the member hears of, but not with the
+ * writes that it serves.
  */
 export function stateToken(disks: Disks, isServing: boolean): string {
   const [own] = disks.values()
@@ -110,7 +111,8 @@ export function planRecovery(
   const epochs = disks.map(({ acceptedEpoch }) => acceptedEpoch)
   const known = Math.max(...epochs.filter(epoch => isPlausibleEpoch(epoch, own.acceptedEpoch)))
   const epoch = unseenEpoch(known, wallMs)
-  // The decision covers every disk that was heard, even if the clock of its leader was ahead.
+  // The time of the decision must not be before any write on the known disks, even if the leader
+  // that made the write had a clock that was ahead.
   const timeMs = Math.max(
     Math.floor(wallMs),
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
@@ -122,10 +124,12 @@ export function planRecovery(
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
-  // The end of the log may hold a session that the database lacks.
+  // Expect at least one session, because the end of the log may create a session that the database
+  // doesn't have yet.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
-  // The file `recover` acts before any member is heard, and is meant for all of them.
+  // A recovery through the file `recover` runs before any other member has been heard, and is meant
+  // to replace the data of all of them.
   const isBlind = own.isStarting && heard.length === 0 && !isCutOff
   const scope = {
     cutOffAt: isCutOff ? newest : zxid(-1n),

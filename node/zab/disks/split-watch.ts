@@ -39,8 +39,8 @@ export class SplitWatch {
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
   /**
-   * Members that have looked for a leader since the last question. They needn't be asked, because
-   * they send their own votes.
+   * Members that have looked for a leader since the last question. They don't have to be asked,
+   * because they send their own votes.
    */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
@@ -89,7 +89,8 @@ export class SplitWatch {
     }
     const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
     const firstAt = former?.leader === leader ? former.firstAt : lastAt
-    // A new connection repeats an old vote. Only the answer to a question is known to be recent.
+    // A member repeats its last vote on every new connection, so a vote may be old. Only a vote
+    // that answers our question is known to be recent.
     const isConfirmed =
       firstAt < this.#askedAt && lastAt - firstAt >= this.#graceHalfTicks(from, vote)
     const isRival = former?.isRival === true || isConfirmed

@@ -17,7 +17,7 @@ const REPORTS_MAX = 1024
 
 /** Why this member waits. */
 export interface AdminQuestion {
-  /** The event in the log. */
+  /** The event name in the log message. */
   readonly kind: 'stays out' | 'histories conflict' | 'data is lost' | 'id is in use'
   readonly text: string
 }
@@ -31,8 +31,8 @@ interface Refusal {
 export class DiskSurvey {
   readonly #members: Members
   /**
-   * The reports by member, which are kept even after their sender has gone. Otherwise a member that
-   * stops during a conflict would leave the decision to the others.
+   * The reports by member, which are kept even after their sender has gone. Otherwise, if a member
+   * stopped during a conflict, the others would forget its data and elect a leader without it.
    */
   readonly #reports = new Map<PeerId, DiskReport>()
   /**
@@ -66,7 +66,7 @@ export class DiskSurvey {
     return this.#refusals.size > 0 || this.#foreignMembers.size > 0
   }
 
-  /** This member's part of a report that does not come from its disk. */
+  /** The fields of this member's disk report that don't come from its disk. */
   get standing(): Pick<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const refusals = [...this.#refusals]
     const differsFrom = refusals
@@ -79,9 +79,10 @@ export class DiskSurvey {
   }
 
   /**
-   * Whether the sender is a member of another ensemble, which a wrong address has reached. One of
-   * our own members with a foreign disk doesn't count, because that is a conflict of histories.
-   * Version 0.1.0 sends no report, and ignores every member with another identity.
+   * Whether the sender is a member of another ensemble, which reaches us because of a wrong address
+   * in a configuration. One of our own members with a foreign disk doesn't count, because that is a
+   * conflict of histories. Version 0.1.0 sends no report, and ignores every member with another
+   * identity.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
@@ -159,8 +160,8 @@ export class DiskSurvey {
 
   /**
    * Forgets the reports of the members that followed the leader, because their disks have changed
-   * since. A recovery that replaces `own` stays known, or a lone voter would elect itself again at
-   * once.
+   * since. A report is kept if it shows a recovery that replaces this member's disk, `own`.
+   * Otherwise a single voter would at once elect itself again.
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {

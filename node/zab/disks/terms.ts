@@ -1,6 +1,7 @@
 /**
- * The terms of a history: for each epoch its first and its last transaction. They outlive the log,
- * so two members can tell where their histories diverge without reading a file.
+ * The terms of a history. A term records the first and the last transaction of one epoch. Terms are
+ * kept even after the transaction log has been purged, so two members can tell where their
+ * histories diverge without reading a file.
  */
 
 import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
@@ -20,7 +21,11 @@ export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
   return terms.find(({ last }) => epochOf(last) === epochOf(zxid))
 }
 
-/** The terms of the history up to `last`. If they do not reach that epoch, its past is unknown. */
+/**
+ * Returns the terms of the history that ends at `last`. If `terms` has no term for the epoch of
+ * `last`, nothing is known about the earlier history, so the result has only a placeholder for that
+ * epoch.
+ */
 export function endingAt(terms: Terms, last: Zxid): Terms {
   const term = termOf(terms, last)
   if (term === undefined) return last < 0n ? [] : [{ last, timeMs: 0, checksum: 0 }]
@@ -42,8 +47,8 @@ export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
 }
 
 /**
- * Extends `own` into the past by another record of the same history: a file, or the terms of a
- * leader. A record that contradicts `own`, or ends before it begins, is of no use.
+ * Prepends older terms to `own`, taken from another record of the same history: the file `lineage`,
+ * or a leader's terms. The record is ignored if it contradicts `own`, or ends before `own` begins.
  */
 export function withPast(own: Terms, record: Terms): Terms {
   const [first, ...rest] = own
@@ -68,8 +73,8 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
 }
 
 /**
- * Whether the history of `terms` contains the transaction `zxid` of the history of `source`.
- * Returns undefined if the terms can't tell.
+ * Whether the history that `terms` describes contains the transaction `zxid`, which belongs to the
+ * history that `source` describes. Returns undefined if the terms can't tell.
  */
 export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
   if (zxid <= 0n) return true
@@ -82,9 +87,9 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
 }
 
 /**
- * The report to send to a member whose own report was `theirs`. Versions before 0.3.0 see a conflict
- * if the checksums of a term differ. So a common term gets the recipient's own checksum, and a term
- * that the recipient has not reported gets none.
+ * Adapts this member's report for a recipient whose own report was `theirs`. Versions before 0.3.0
+ * see a conflict if the checksums of a term differ. So a common term gets the recipient's own
+ * checksum, and a term that the recipient has not reported gets none.
  */
 export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
   const terms = own.terms.map(term => {
@@ -99,7 +104,7 @@ export function reportFor(own: DiskReport, theirs: DiskReport | undefined): Disk
 /**
  * Whether two terms are the same. The checksum of the whole entry is ignored, because Apache may
  * have sent the transaction to two members in different forms. For a term that an older version
- * recorded, only the time is left.
+ * recorded, only the time can be compared.
  */
 function isSameTerm(a: Term, b: Term | undefined): boolean | undefined {
   if (b === undefined || a.timeMs === 0 || b.timeMs === 0) return undefined

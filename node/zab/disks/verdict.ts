@@ -1,11 +1,11 @@
 /**
- * Decides which members may lead, as a pure function of what their disks hold (consensus.md "Wrong
- * disks").
+ * Decides which members may lead, as a pure function of what their disks hold
+ * (consensus.md "Wrong disks").
  *
- * A candidate must hold every acknowledged change of a znode that any disk holds. As long as no
- * administrator intervenes, the best vote of every quorum does, so the verdict changes no election.
- * After an intervention no disk may be left that does. Then the members wait for an administrator's
- * decision.
+ * A candidate must hold every acknowledged change of a znode that any disk holds. Unless an
+ * administrator intervenes, the best candidate of every quorum meets this rule, so the verdict
+ * doesn't change the result of an election. After an intervention, it can happen that no disk meets
+ * the rule. The members then wait for an administrator's decision.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
@@ -24,7 +24,10 @@ export type Disks = ReadonlyMap<PeerId, DiskReport>
 export interface Verdict {
   /** Members that must not lead. */
   readonly unfit: ReadonlySet<PeerId>
-  /** Members that lack an acknowledged change of a disk that lacks one of theirs. */
+  /**
+   * Members whose history has diverged from another member's, so that each of the two lacks a
+   * change that the other has acknowledged.
+   */
   readonly inConflict: ReadonlySet<PeerId>
 }
 
@@ -40,7 +43,8 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
     lacksAcknowledged(disk, other) ||
     lacksWriteOfQuorum(disk, other, disks, rules)
   const own = valid.find(([id]) => id === me)
-  // A quorum went on without such a member. It must not keep that quorum from its next election.
+  // A quorum has continued without a member that stays out. That member's disk must not block the
+  // quorum's next election.
   const isLeftOut = (each: [PeerId, DiskReport]): boolean =>
     own !== undefined && each !== own && each[1].staysOut && lacks(each, own) && lacks(own, each)
   const claims = valid.filter(each => !isLeftOut(each))
@@ -54,7 +58,7 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
   return { unfit, inConflict }
 }
 
-/** Why a recovery replaces a disk or leaves it alone. These names appear in the log. */
+/** Why a recovery replaces a disk or leaves it alone. These names appear in log messages. */
 export type RecoveryFinding =
   | 'no newer recovery'
   | 'disk has no znodes'
@@ -83,7 +87,8 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'no newer recovery'
   }
   if (disk.znodes === 0) return 'disk has no znodes'
-  // An epoch may be ahead of the clock. It must not undo a later decision.
+  // Epochs can be ahead of the clock, so an older recovery may have the higher epoch. It must not
+  // undo a recovery that was decided later.
   if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
 
   // The administrator assumed that this member was dead, but it has served writes that `zk recover`
@@ -121,9 +126,10 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
 }
 
 /**
- * Returns the transaction that a history must contain to have all acknowledged changes of `disk`,
- * or 0 if there are none. Only a leader of the same ensemble can prove that the end of a log was
- * never committed, so towards another ensemble all of it counts.
+ * Returns the zxid up to which the changes on `disk` count as acknowledged, or 0 if there are none.
+ * A history that contains this transaction has all those changes. If `towards` is from another
+ * ensemble, every change on `disk` counts, because only a leader of the same ensemble can prove
+ * that the end of a log was never committed.
  */
 export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
