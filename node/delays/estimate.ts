@@ -11,8 +11,8 @@ export type Reports = ReadonlyMap<PeerId, DelayReport>
 
 /**
  * CPU delays below this are ignored. A busy member's timers are late too, and a leader is always
- * busier than its followers. Another leader would be just as busy, so only delays that ordinary
- * load doesn't cause are counted.
+ * busier than its followers. Any other member would be just as busy once it leads, so only delays
+ * that ordinary load doesn't cause are counted.
  */
 const CPU_COUNTS_FROM_MS = 300
 /**
@@ -20,7 +20,10 @@ const CPU_COUNTS_FROM_MS = 300
  * its packets exceeds it.
  */
 const JITTER_COUNTS_FROM_MS = 50
-/** A leader is clearly slower than another one if writes take twice as long, and this much more. */
+/**
+ * One leader is clearly slower than another if its writes take at least twice as long, and also at
+ * least this much longer.
+ */
 const GAIN_LEAST_MS = 20
 
 export interface Link {
@@ -38,7 +41,10 @@ export function cpuDelayMs(reports: Reports, id: PeerId): number {
   return cpuMs >= CPU_COUNTS_FROM_MS ? cpuMs : 0
 }
 
-/** How long the member's disk takes, without the time that its process needs to notice the end. */
+/**
+ * How long the member's disk takes for a write. The time that its process needs to notice the end
+ * of the write is subtracted.
+ */
 export function diskDelayMs(reports: Reports, id: PeerId): number {
   const { cpuMs = 0, diskMs = 0 } = reports.get(id) ?? {}
   return Math.max(0, diskMs - 2 * cpuMs)
@@ -52,12 +58,16 @@ export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
   return reports.get(id)?.hasHeavyTraffic === true
 }
 
-/** Combines what both ends have measured. Undefined if neither has. */
+/**
+ * Combines what the members at both ends of a link have measured. Returns undefined if neither has
+ * measured it.
+ */
 export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | undefined {
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
   if (sides.length === 0) return undefined
   const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
-  // A packet waits for each process for about as long as a timer does, and the means are rough.
+  // Subtract the time that packets wait for the two processes, which is about as long as their
+  // timers are late. We double it because these means are rough.
   const waitedMs = 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
   const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs
   return {

@@ -2,7 +2,10 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 
-/** The share of the remaining clients in each round, so that they don't all reconnect at once. */
+/**
+ * The percentage of the remaining clients that is disconnected in each round. There are several
+ * rounds so that the clients don't all reconnect at once.
+ */
 const ROUND_PERCENTAGES = [25, 50, 100]
 /**
  * The pause before each round, including the first, so that a member that recovers soon keeps its
@@ -10,8 +13,8 @@ const ROUND_PERCENTAGES = [25, 50, 100]
  */
 const ROUND_EVERY_MS = 6000
 /**
- * The pause before clients are sent away again. Those that know no other member come back, and must
- * not be disconnected all the time.
+ * The pause after the last round before clients are sent away again. Clients that know no other
+ * member come back, and must not be disconnected over and over.
  */
 const REPEAT_AFTER_MS = 600_000
 

@@ -6,7 +6,10 @@ import { cpuDelayMs, hasHeavyTraffic, isPortClosed, linkBetween, type Reports } 
 /** A longer round trip counts as a fault, because no two places on earth are this far apart. */
 const DISTANCE_MOST_MS = 500
 
-/** What is wrong at this moment. `voters` are the members that measure all links between them. */
+/**
+ * Returns the members and links that are slow or unreachable at this moment. Only `voters` measure
+ * their links to each other.
+ */
 export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonly DelayFinding[] {
   const ids = [...new Set([...voters, ...reports.keys()])].sort((a, b) => a - b)
   const findings: DelayFinding[] = []
@@ -36,8 +39,8 @@ interface MeasuredLink {
 }
 
 /**
- * The links that can be judged. Silent members are left out because they are shown as down, and
- * members without CPU because all their links look slow.
+ * Returns the links that can be judged. It leaves out silent members, which are already shown as
+ * down. It also leaves out members that are short of CPU, because all their links look slow.
  */
 function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
   const running = ids.filter(id => cpuDelayMs(reports, id) === 0)
@@ -62,7 +65,8 @@ function linkFindings(
   for (const member of ids.filter(id => !hasGoodLink(id))) {
     const own = links.filter(({ ends }) => ends.includes(member))
     const others = own.flatMap(({ ends }) => ends.filter(id => id !== member && hasGoodLink(id)))
-    // One slow link of a voter could just as well be a fault of the way between the two.
+    // Blame a voter only if at least two of its links are slow. A single slow link could just as
+    // well be a fault on the route between the two members.
     if (others.length < (voters.includes(member) ? 2 : 1)) continue
     const delayMs = Math.min(...own.map(link => link.delayMs))
     findings.push({ kind: 'network', member, others, delayMs })

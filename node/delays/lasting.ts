@@ -1,12 +1,13 @@
 /**
- * Tells conditions that last from those that come and go. A condition gains the time during which
- * it holds and loses the time during which it doesn't, so a short recovery doesn't start it afresh.
+ * Distinguishes lasting conditions from brief ones. Each condition has a credit of time, which
+ * grows while the condition holds and shrinks while it doesn't. So a short recovery doesn't reset
+ * the credit to zero.
  */
 import { WINDOW_MS } from './link-meter.ts'
 
 /**
- * How long a condition must hold to count as lasting. A single pause shows in the means for only
- * one window.
+ * How long a condition must hold to count as lasting. That is two averaging windows, because a
+ * single pause affects the means for only one window.
  */
 const LASTS_FROM_MS = 2 * WINDOW_MS
 /** A condition that has ended is forgotten after this time at the latest. */

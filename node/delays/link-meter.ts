@@ -5,7 +5,7 @@ import { meanOf, Samples } from './samples.ts'
 /** The time over which all means are taken. */
 export const WINDOW_MS = 6000
 const DISTANCE_WINDOW_MS = 60_000
-/** The oldest of this many unanswered pings is forgotten. */
+/** The most unanswered pings that are remembered. Beyond that, the oldest is forgotten. */
 const UNANSWERED_MAX = 30
 
 export class LinkMeter {

@@ -31,7 +31,10 @@ export interface DelayNetwork {
   tell(to: PeerId, content: Uint8Array): void
   /** Opens the election connection if there is none. A failure isn't logged. */
   keepOpen(to: PeerId): void
-  /** Whether the quorum port accepts and closes connections while this member doesn't lead. */
+  /**
+   * Sets whether the quorum port accepts test connections, and closes them at once, while this
+   * member doesn't lead.
+   */
   answerChecks(isOn: boolean): void
   /** Tries to connect to a member's quorum port. `done` is never called synchronously. */
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void
@@ -180,7 +183,8 @@ export class Measurements {
   #checkPort(id: PeerId, leader: PeerId, nowMs: number): void {
     const { heard, meter, port } = this.#peer(id)
     if (id === leader) port.confirm()
-    // A slow link would make the test fail too, and is reported for what it is.
+    // Test the port only over a fast link. On a slow link the test would fail too, and that problem
+    // is already reported as a slow link.
     const isHeard = heard !== undefined && (meter.read(nowMs)?.meanMs ?? 0) < PING_EVERY_MS / 2
     if (id === leader || !isHeard || !heard.report.answersChecks) return
     port.run(nowMs, done => this.#network.checkPort(id, done))

@@ -2,8 +2,8 @@
 
 const CHECK_EVERY_MS = 20_000
 /**
- * A port counts as closed after this many failed tests. It also closes for a moment when its member
- * changes its role.
+ * A port counts as closed after this many failed tests. One failure isn't enough, because a port
+ * also closes for a moment when its member changes roles.
  */
 const FAILURES_LEAST = 3
 
@@ -25,7 +25,7 @@ export class PortCheck {
     })
   }
 
-  /** Records that the port is open. Called while this member follows the other one. */
+  /** Records that the port is open. Called while the port's owner is this member's leader. */
   confirm(): void {
     this.#failures = 0
   }

@@ -17,7 +17,7 @@ export class Samples {
   }
 }
 
-/** The mean of no values is 0. */
+/** Returns the mean, or 0 for an empty list. */
 export function meanOf(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length)
 }
