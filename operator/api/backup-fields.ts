@@ -15,8 +15,8 @@ const TIME =
   '[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})'
 
 /**
- * A text field that is checked by a rule instead of a pattern, because the API server would show a
- * pattern as its message.
+ * A text field that is checked by a CEL rule instead of a pattern. For a pattern, the API server's
+ * error would only show the regular expression.
  */
 function text(maxLength: number, pattern: string, expected: string, description: string) {
   const rules = [{ rule: `self.matches('${pattern}')`, message: `expected ${expected}` }]
@@ -276,7 +276,7 @@ export function timeField(description: string): Field {
   return { kind: 'string', format: 'date-time', description }
 }
 
-/** The fields that describe a state in an archive. */
+/** The status fields that describe one point in time in a backup. */
 export const STATE_FIELDS: Readonly<Record<string, Field>> = {
   timeline: {
     kind: 'string',

@@ -4,6 +4,6 @@ import type { Labels } from './manifest.ts'
 export interface ClaimSettings {
   readonly storageClassName: string | undefined
   readonly annotations: Labels | undefined
-  /** The labels that it has from `spec.labels`. */
+  /** The claim's labels that come from `spec.labels`. */
   readonly givenLabels?: Labels | undefined
 }

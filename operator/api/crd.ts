@@ -17,8 +17,8 @@ export interface JsonObject {
 }
 
 /**
- * Checks a size with a rule instead of a pattern, because the API server would show a pattern as
- * its message.
+ * Checks a size with a CEL rule instead of a pattern. For a pattern, the API server's error would
+ * only show the regular expression.
  */
 const SIZE_RULE: ValidationRule = {
   rule: "self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')",
@@ -26,13 +26,19 @@ const SIZE_RULE: ValidationRule = {
 }
 const QUANTITY_LENGTH_MAX = 32
 
-/** The schema that the API server uses for its own quantities. Fractions may also be numbers. */
+/**
+ * The schema that the API server uses for its own quantities. It has no type, so that a fraction
+ * such as 0.5 can also be written as a number.
+ */
 const QUANTITY_OF_KUBERNETES = {
   'x-kubernetes-preserve-unknown-fields': true,
   pattern: '^[+-]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?[0-9]+)?$',
 } as const
 
-/** CEL sees only fields with a type. The operator checks the quantities of other resources. */
+/**
+ * A map of quantities in which `memory` has a type, because CEL rules can only read typed fields.
+ * The operator itself checks the quantities of resources that aren't listed here.
+ */
 const WITH_MEMORY_FIELD: JsonObject = {
   type: 'object',
   'x-kubernetes-preserve-unknown-fields': true,
@@ -83,8 +89,9 @@ export function renderCrd(resource: Resource): JsonObject {
 }
 
 /**
- * The status until the operator writes one. Helm 4 and Flux would treat an object without
- * `observedGeneration` as ready. The rules for a new object still see no status.
+ * The default status, which an object has until the operator writes one. Without
+ * `observedGeneration`, Helm 4 and Flux would treat the object as ready. Validation rules still see
+ * no status when an object is created.
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
 
@@ -105,8 +112,8 @@ function root(resource: Resource): JsonObject {
 }
 
 /**
- * Renders the rules, and omits an empty list. The API server would drop it, and Argo CD would then
- * show a difference forever.
+ * Renders the validation rules, or nothing if there are none. The API server would drop an empty
+ * list, and Argo CD would then show a difference forever.
  */
 function validations(rules: readonly ValidationRule[]): JsonObject {
   return rules.length === 0 ? {} : { 'x-kubernetes-validations': rules.map(rule => ({ ...rule })) }

@@ -1,6 +1,6 @@
 /**
- * With `guardPods`, the labels of a Secret, a claim or a ServiceAccount name the one cluster that
- * may use it. Only users who may edit that object can set them.
+ * With `guardPods`, a cluster may use a Secret, claim or ServiceAccount only if that object's
+ * labels name the cluster. Only users who may edit the object can set those labels.
  */
 
 import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'
@@ -14,8 +14,8 @@ const NAME = `${GROUP}/cluster`
 const NAMESPACE = `${GROUP}/cluster-namespace`
 
 /**
- * Describes the labels that would admit `cluster`. Returns undefined if the object already has
- * them.
+ * Describes the labels that an object needs so that `cluster` may use it. Returns undefined if the
+ * object already has them.
  */
 export function missingGuardLabels(
   { namespace, labels = {} }: Pick<Manifest['metadata'], 'namespace' | 'labels'>,

@@ -1,6 +1,6 @@
 /**
- * The stages of switching to Kerberos between members (docs/servers/sasl.md). Members of adjacent
- * stages understand each other, others do not.
+ * The stages of switching to Kerberos between members (docs/servers/sasl.md). Two members can
+ * connect only if their stages are equal or adjacent.
  */
 export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 

@@ -9,10 +9,16 @@ export const POOL_IDS = 20
 export const POOL_FIRST_ID = 20
 export const POOLS_MAX = 11
 
-/** The highest member id, because session ids that begin with the byte 255 mark TTL znodes. */
+/**
+ * The highest member id. A member's id is the first byte of its session ids, and the byte 255 is
+ * reserved there for TTL znodes.
+ */
 export const ID_MAX = 254
 
-/** The longest name of a cluster, as of any StatefulSet: `<name>-<hash>` must fit into a label. */
+/**
+ * The maximum length of a cluster's name. The limit applies to any StatefulSet, because
+ * `<name>-<hash>` must fit into a label.
+ */
 export const CLUSTER_NAME_MAX = 52
 
 /** The longest name of a pool, whose StatefulSet is named `<name>-observers`. */
@@ -60,14 +66,16 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
   'sessionRequireClientSASLAuth',
 ]
 
-/** Prefix of variables that only the operator sets. `POD_NAME` is another one. */
+/**
+ * The prefix of environment variables that only the operator may set. It also reserves `POD_NAME`.
+ */
 export const OWN_VARIABLES = 'ZK_POD_'
 
-/** The volumes that every member has. Further ones exist only with a log volume or TLS. */
+/** The volumes that every member has. Optional features, such as a log volume or TLS, add more. */
 export const OWN_VOLUMES: readonly string[] = ['data', 'config', 'ensemble']
 
 /** Name of the member's container in its pod. */
 export const CONTAINER = 'zookeeper'
 
-/** The status lists this many set-aside folders for each member. */
+/** The maximum number of folders that `status.setAside` lists for each member. */
 export const SET_ASIDE_MAX = 32

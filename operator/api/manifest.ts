@@ -17,7 +17,7 @@ interface Metadata {
   readonly labels?: Labels
   readonly annotations?: Labels
   readonly ownerReferences?: readonly OwnerReference[]
-  /** If it is set, the API server refuses the manifest once the object has changed. */
+  /** If set, the API server rejects the manifest unless the object still has this version. */
   readonly resourceVersion?: string
 }
 
@@ -59,7 +59,9 @@ export function shortKey({ kind, name }: Pick<ObjectKey, 'kind' | 'name'>): stri
   return `${kind}/${name}`
 }
 
-/** JSON text that does not depend on the order of keys, without the fields of these names. */
+/**
+ * Serializes a value as JSON with sorted keys. Fields whose names are in `omitted` are left out.
+ */
 export function canonical(value: unknown, omitted: ReadonlySet<string> = NOTHING): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
   if (Array.isArray(value)) return `[${value.map(each => canonical(each, omitted)).join(',')}]`

@@ -1,6 +1,6 @@
 /**
- * The stages from plaintext to TLS between members (docs/servers/tls.md). Members of adjacent
- * stages understand each other, others do not.
+ * The stages from plaintext to TLS between members (docs/servers/tls.md). Two members can connect
+ * only if their stages are equal or adjacent.
  */
 export const MEMBER_TLS_STAGES = ['accepted', 'spoken', 'required'] as const
 

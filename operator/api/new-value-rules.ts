@@ -2,8 +2,10 @@
 import type { NewValueRule, Schema, ValidationRule } from './schema.ts'
 
 /**
- * Turns each rule into two CEL rules at the root of the resource. Only there can a rule see the
- * status, which new objects lack. And the API server skips a rule with `oldSelf` on a new field.
+ * Turns each NewValueRule into two CEL rules at the root of the resource, one for new objects and
+ * one for updates. They must be at the root because only a rule there can see the status, whose
+ * absence identifies a new object. Also, the API server would skip a field's own rule with
+ * `oldSelf` when that field is first added.
  */
 export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
   return [...withPaths(spec, ['spec'])].flatMap(([rule, names]) => {

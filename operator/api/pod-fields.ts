@@ -81,8 +81,8 @@ const NAME: Field = {
 }
 
 /**
- * A rule that each name occurs only once. Kubernetes refuses a duplicate without saying which list
- * it is in.
+ * A rule that each name occurs only once. Kubernetes would reject a duplicate too, but without
+ * saying which list it is in.
  */
 function onceEach(key: string, what: string): NewValueRule {
   return {
@@ -92,9 +92,9 @@ function onceEach(key: string, what: string): NewValueRule {
 }
 
 /**
- * Makes rules skip entries without a key. Entries without a key never worked, and another rule
- * refuses them. These rules ignore such entries in existing objects: an evaluation error would
- * prevent the operator from writing the status.
+ * Makes rules pass if a list has an entry without `key`. Such entries never worked, and another
+ * rule rejects new ones. If an existing object has one, evaluating these rules would fail, which
+ * would prevent the operator from writing the status.
  */
 function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
   return newValueRules.map(({ holds, message }) => ({
@@ -200,7 +200,8 @@ function listOf(names: readonly string[]): string {
 }
 
 /**
- * Volumes that only some members have. Without them, their names are free for the user's volumes.
+ * Rules that reserve the names of volumes which members have only with certain features. If a
+ * feature is off, the user's volumes may have its name.
  */
 export const OPTIONAL_VOLUMES: readonly NewValueRule[] = [
   ['log', 'storage', 'log'],

@@ -20,12 +20,13 @@ const FACTORS: Readonly<Record<string, number>> = {
 export function parseQuantity(text: string | undefined): number | undefined {
   const match = /^(\d+(?:\.\d+)?)(m|[kMGTPE]|[KMGTPE]i)?$/.exec(text ?? '')
   if (match === null) return undefined
-  // The API server writes 1.5Gi as 1610612736, and a fraction of a byte in thousandths.
+  // The API server writes 1.5Gi as 1610612736, and a size with a fraction of a byte in thousandths
+  // (suffix `m`).
   if (match[2] === 'm') return Number(match[1]) / 1000
   return Number(match[1]) * (FACTORS[match[2] ?? ''] ?? 1)
 }
 
-/** The exact number of bytes in the largest fitting unit: `8Gi`. */
+/** Formats an exact number of bytes in the largest unit that divides it, such as `8Gi`. */
 export function printQuantity(bytes: number): string {
   let value = bytes
   let unit = 0

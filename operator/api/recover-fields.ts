@@ -1,4 +1,7 @@
-/** An administrator's decision between disks: spec.recover, and what the status offers for it. */
+/**
+ * The fields with which an administrator chooses whose data to keep: `spec.recover`, and the
+ * choices in `status.recovery`.
+ */
 import { type Field, integer, OBJECT_NAME } from './schema.ts'
 
 const TOKEN = { kind: 'string', required: true, maxLength: 64 } as const

@@ -34,8 +34,8 @@ export const RESOURCES: ForeignSchema = {
 }
 
 /**
- * A field with a minimum for memory. It allows 0, which means no limit for Kubernetes, and leaves
- * invalid quantities to another rule.
+ * A map of resources with a minimum for memory. It also allows 0, which means no limit to
+ * Kubernetes. Invalid quantities pass, because another rule rejects them.
  */
 function memoryFrom(leastMi: number, description: string): Field {
   const holds = (of: string): string => {

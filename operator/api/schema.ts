@@ -1,22 +1,23 @@
 /**
- * The types of the API's single schema. tools/gen-crd.ts generates the CRDs, the TypeScript types,
- * the defaults and docs/reference/custom-resources.md from it. A test fails if one is outdated.
+ * The types in which the API's schema is written. From that one schema, tools/gen-crd.ts generates
+ * the CRDs, the TypeScript types, the defaults and docs/reference/custom-resources.md. A test fails
+ * if any of them is outdated.
  */
 
 /** A CEL rule for the API server. With `oldSelf`, it applies to updates only. */
 export interface ValidationRule {
   readonly rule: string
   readonly message: string
-  /** Path of the invalid field, if it is further inside. */
+  /** The path of the invalid field, if it is nested inside the field that the rule belongs to. */
   readonly fieldPath?: string
 }
 
 /**
- * A rule that was added after a release, so existing objects may break it. Users must still be
- * able to edit such an object, and the operator to write its status. So the rule applies only
- * to new objects, which have no status yet, and to updates that introduce an invalid value.
- * The API server's ratcheting is not enough: it checks a map or an object again when any other
- * part of it changes.
+ * A rule that was added after a release, so existing objects may break it. Users must still be able
+ * to edit such an object, and the operator must still be able to write its status. So the rule
+ * applies only to new objects, which have no status yet, and to updates that introduce an invalid
+ * value. The API server's own tolerance of unchanged values (validation ratcheting) isn't enough,
+ * because it checks a map or an object again when any other part of it changes.
  */
 export interface NewValueRule {
   /**
@@ -59,7 +60,7 @@ interface IntegerSchema extends Common {
   readonly default?: number
 }
 
-/** The start of a field's declaration, for a whole number from `minimum` to `maximum`. */
+/** Declares a whole number from `minimum` to `maximum`. The caller adds the description. */
 export function integer(
   minimum: number,
   maximum: number = Number.MAX_SAFE_INTEGER,
@@ -111,8 +112,8 @@ export interface ListSchema extends Common {
 interface QuantitiesSchema extends Common {
   readonly kind: 'quantities'
   /**
-   * If true, rules can read `memory`. It can't be used inside lists, where the API server finds
-   * such rules too expensive.
+   * If true, CEL rules can read the entry `memory`. Don't set this inside a list, where the API
+   * server rejects such rules as too expensive.
    */
   readonly hasMemoryField?: boolean
 }
@@ -123,7 +124,10 @@ export interface ForeignSchema extends Common {
   /** The name of the Kubernetes type, for example `core/v1 Affinity`. */
   readonly type: string
   readonly default?: ForeignValue
-  /** Fields that the CRD checks, because rules use them or a later refusal would not name them. */
+  /**
+   * The fields that the CRD checks itself, because rules use them, or because Kubernetes' later
+   * error wouldn't name them.
+   */
   readonly fields?: Readonly<Record<string, Field>>
   /** If true, `fields` is complete, and no other fields are allowed. */
   readonly isWhole?: boolean
@@ -147,7 +151,10 @@ export type Schema =
   | ForeignSchema
   | QuantitiesSchema
 
-/** A field with a default is always present after the API server has processed the object. */
+/**
+ * A field of an object. If it has a default, it is always present once the API server has processed
+ * the object.
+ */
 export type Field = Schema & { readonly required?: boolean }
 
 interface PrinterColumn {

@@ -156,7 +156,7 @@ export const MEMBER_SERVICES: ObjectSchema = {
       message: 'loadBalancerClass: only with type LoadBalancer',
     },
     {
-      // Kubernetes does not allow this change while the type is LoadBalancer.
+      // Kubernetes doesn't allow `loadBalancerClass` to change while the type is LoadBalancer.
       rule:
         "self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || " +
         '(has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && ' +

@@ -41,9 +41,9 @@ function volume(name: string, description: string): ObjectSchema {
 }
 
 /**
- * The rules that keep volumes from shrinking. They compare with the size in the status, or with the
- * old spec until the status has one. These rules are at the root of the resource, because a rule
- * sees only the field that it belongs to.
+ * The rules that keep volumes from shrinking. They compare the new size with the size in the
+ * status, or with the old spec if the status has none yet. These rules are at the root of the
+ * resource, because a rule sees only the field that it belongs to.
  */
 export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).map(volume => {
   const size = (self: string): string => `${self}.spec.storage.${volume}.size`
@@ -128,7 +128,8 @@ export const STORAGE: ObjectSchema = {
       message: 'log: not allowed with ephemeral storage',
     },
     {
-      // The API server also checks rules against the bare default.
+      // `has(self.data)` is needed because the API server also checks rules against the default
+      // `{}`.
       rule: '!has(self.data) || !has(self.data.restoreFrom) || !self.ephemeral',
       message: 'restoreFrom: not allowed with ephemeral storage',
     },

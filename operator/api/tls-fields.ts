@@ -70,7 +70,8 @@ export const TLS: Field = {
             'issues. Remove them, or remove secretName',
         },
         {
-          // Naming the operator's own Secret prepares a rollback to a version before 0.4.0.
+          // The operator's own Secret may be named, so that users can prepare a rollback to a
+          // version before 0.4.0.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
             "(has(self.secretName) && self.secretName.endsWith('-managed-tls')) || " +

@@ -1,4 +1,7 @@
-/** The schema as TypeScript interfaces: what operator/api/types.ts is generated from. */
+/**
+ * Renders the schema as the TypeScript interfaces in operator/api/types.ts, and as the reference
+ * page.
+ */
 import { isObject } from './defaults.ts'
 import type { Field, ObjectSchema, Resource, Schema } from './schema.ts'
 
@@ -63,7 +66,8 @@ function typeOf(schema: Schema): string {
       return 'Readonly<Record<string, string>>'
     case 'list': {
       const item = schema.items.kind === 'object' ? schema.items.name : typeOf(schema.items)
-      // The formatter would wrap a long union, and the file would no longer match.
+      // Use `string` instead of a union. The formatter would wrap a long union, and the file would
+      // then differ from the generator's output.
       return `readonly ${item.includes('|') ? 'string' : item}[]`
     }
     case 'quantities':
@@ -134,7 +138,10 @@ function objectsOf(schema: Schema, path: string): PlacedObject[] {
   return [{ path, schema }, ...inner]
 }
 
-/** A description up to this length is easier to read again than to look up. */
+/**
+ * A description up to this length is repeated, because that is easier to read than a reference to
+ * its first occurrence.
+ */
 const SHORT_DESCRIPTION = 100
 
 /**
@@ -164,7 +171,7 @@ function specSection(
     const isRepeated = first !== undefined && description.length > SHORT_DESCRIPTION
     return isRepeated ? `${start} See this field under ${first}. |` : row
   })
-  // The table of the parent already shows the description of a nested object.
+  // The section has no description, because the parent's table already shows it.
   const head = ['| field | values | default | meaning |', '|---|---|---|---|']
   return [`### ${path}`, [...head, ...rows].join('\n')]
 }

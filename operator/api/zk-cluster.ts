@@ -93,7 +93,10 @@ const TIMING_RULE: ValidationRule = {
     'because old and new members must work together during the restart',
 }
 
-/** Keeps the scheme digest allowed, because the operator's sessions authenticate only with it. */
+/**
+ * Requires `enforce.auth.schemes` to include `digest`, because that is the only scheme with which
+ * the operator's sessions authenticate.
+ */
 const SCHEMES_RULE: ValidationRule = {
   rule:
     "!('enforce.auth.schemes' in self) || " +
@@ -102,7 +105,10 @@ const SCHEMES_RULE: ValidationRule = {
     'config: enforce.auth.schemes must contain digest, with which the operator authenticates',
 }
 
-/** Refuses passwords in `spec.config`, because many users may read ConfigMaps but not Secrets. */
+/**
+ * Rejects passwords in `spec.config`. They would end up in a ConfigMap, which many more users may
+ * read than a Secret.
+ */
 const PASSWORD_RULE: NewValueRule = {
   holds: of => `!${of}.exists(key, key.lowerAscii().endsWith('password'))`,
   message:

@@ -42,7 +42,7 @@ export const ZK_USER: Resource = {
       paths: {
         kind: 'list',
         listType: 'atomic',
-        // The limit makes all users of a cluster fit into one Secret.
+        // This limit ensures that all users of a cluster fit into one Secret.
         maxItems: 4,
         items: { ...PATH, maxLength: 100, description: 'The path of a subtree.' },
         description:

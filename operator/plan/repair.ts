@@ -52,8 +52,9 @@ export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
 /**
  * Repairs a voter that has lost its disk. Such a voter has forgotten which writes it acknowledged.
  * If it voted with an empty disk, committed writes could be lost. So the operator first removes it
- * from the configuration; then it starts empty and joins like a new member. Until then the member
- * itself waits: node/config/pod.ts starts no listed voter on an empty disk.
+ * from the configuration, and it then starts empty and joins like a new member. Until it is
+ * removed, the member waits, because node/config/pod.ts doesn't start a listed voter on an empty
+ * disk.
  */
 export const lostDisk: Rule = ({ observed }) => {
   const lost = lostDisks(observed)
