@@ -78,7 +78,7 @@ export function tlsConfig(
   const clients = tls?.clients
   return {
     ...(clients === undefined
-      ? // The spec may ask for it before the Secret is there, or after `tls` was taken out.
+      ? // `spec.config` may set this key before the Secret exists, or after `tls` was removed.
         BOTH_ON_ONE_PORT in config && { [BOTH_ON_ONE_PORT]: 'false' }
       : {
           secureClientPort: String(PORTS.secure),
