@@ -298,8 +298,8 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
   newValueRules: OPTIONAL_VOLUMES,
   rules: [
     {
-      // The API server also checks rules against the bare default of spec, before it fills in the
-      // defaults of its fields.
+      // `has(self.voters)` is needed because the API server also checks rules against the default
+      // spec `{}`, before it fills in the defaults of its fields.
       rule: '!has(self.voters) || self.voters % 2 == 1 || self.allowEvenVoters',
       message: 'voters: an even number needs allowEvenVoters: true',
     },
