@@ -23,7 +23,10 @@ export const SLICE_BYTES: number = 256 * 1024
 /** Smaller slices are not worth compressing. */
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
 
-/** A learner gets one more tick for each this many bytes of history: 1 Mbit/s at 2 s a tick. */
+/**
+ * A learner gets one extra tick to acknowledge NEWLEADER for every this many bytes of history. With
+ * ticks of 2 s, that allows for a link of 1 Mbit/s.
+ */
 const SLOW_BYTES_PER_TICK: number = 256 * 1024
 
 /** The member that synchronises learners: a leader, or a follower that serves observers. */
@@ -59,7 +62,8 @@ export class LearnerSync {
   /** The transfers, each of which lasts from `begin` until the learner acknowledges NEWLEADER. */
   readonly #transfers = new WeakMap<LearnerHandle, Transfer>()
   /**
-   * Learners whose DIFF from the log on disk broke off: another DIFF would fail at the same place.
+   * Learners whose DIFF failed because the transaction log couldn't be read. They get a snapshot
+   * next, because another DIFF would fail at the same place.
    */
   readonly #stranded = new Set<PeerId>()
   /** Learners that were told to truncate their logs and return for a snapshot. */
@@ -72,8 +76,9 @@ export class LearnerSync {
   }
 
   /**
-   * Begins to synchronise a learner. Every `onCatchUp` and `onLogRead` continues until the learner
-   * is `syncing`, or its link is closed because it must start again.
+   * Begins to synchronise a learner. Each call of `onCatchUp` and `onLogRead` continues the
+   * synchronisation, until the learner is `syncing`, or its link is closed because it must start
+   * again.
    */
   begin(handle: LearnerHandle): void {
     const { history, options } = this.#core
@@ -87,7 +92,8 @@ export class LearnerSync {
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
-      // A learner that has more than this leader sets its data aside first.
+      // If the learner has transactions that this leader lacks, it sets its data aside before it
+      // installs the snapshot.
       this.#sendSnapshot(handle, common)
       return
     }
@@ -118,8 +124,8 @@ export class LearnerSync {
 
   /**
    * Whether a learner must get a snapshot to be safe. An Apache learner tells its leader only the
-   * newest zxid of its log, and a disk of another ensemble may have the same one. So the learner
-   * gets a snapshot if its disk may be another one.
+   * newest zxid of its log, and a disk of another ensemble may have the same one. So such a learner
+   * gets a snapshot, unless it is known to still have the disk that was synchronised before.
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
@@ -129,9 +135,11 @@ export class LearnerSync {
   }
 
   /**
-   * An Apache learner keeps its log when it gets a snapshot, and replays what follows the snapshot
-   * at its next start. So a log that is too long is truncated first, and the learner gets the
-   * snapshot when it connects again. Returns false if its log cannot be truncated there.
+   * Sends a snapshot to an Apache learner whose history can't be trusted. Such a learner keeps its
+   * transaction log when it gets a snapshot, and at its next start replays whatever follows the
+   * snapshot. So if its log is longer than ours, we truncate it first, and send the snapshot when
+   * the learner connects again. Returns false if an earlier attempt to truncate that log has had no
+   * effect.
    */
   #replaceHistory(handle: LearnerHandle, max: Zxid): boolean {
     const { id, lastLogged, link } = handle
@@ -174,8 +182,8 @@ export class LearnerSync {
     if (transfer.means === undefined) {
       const peer = handle.lastLogged
       // A learner with a transaction that is not in our log would have to truncate across epochs,
-      // which Apache learners cannot do. epoch<<32 names no transaction: it says that the learner
-      // has everything before that epoch.
+      // which Apache learners cannot do. A zxid with the counter 0 isn't a transaction. It means
+      // that the learner has everything before that epoch.
       const common =
         slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, entry: slice.baseEntry }
       if (slice === undefined || (slice.base !== peer && counterOf(peer) !== 0)) {
@@ -231,10 +239,11 @@ export class LearnerSync {
     this.#sendAncestry(handle, common)
     const { history, options } = this.#core
     const max = this.#source.committedTo()
-    // The snapshot itself must hold every transaction that may be committed. It replaces a log from
-    // which the learner may have acknowledged them, and the learner may crash before it logs what
-    // follows the snapshot. So a leader that is not established yet applies its uncommitted
-    // transactions early, as Apache's always does.
+    // The snapshot itself must hold every transaction that may be committed. The learner may have
+    // acknowledged such transactions, and the snapshot replaces the log that holds them. If they
+    // were sent after the snapshot, a crash of the learner in between would lose them. So a leader
+    // that is not established yet applies its uncommitted transactions early, as Apache's always
+    // does.
     const tail = history.deliverTo(max)
     if (tail.length > 0) this.#core.emit({ do: 'deliverEarly', entries: tail })
     invariant(history.delivered === max, 'a snapshot is of all that is committed')
@@ -257,7 +266,8 @@ export class LearnerSync {
 
   /**
    * Whether a synchronisation may begin now. Observers beyond the limit must connect again later.
-   * Voters are always served, because the quorum needs them (Apache's throttler).
+   * Voters are always served, because the quorum needs them. This corresponds to Apache's sync
+   * throttler.
    */
   #mayBegin(handle: LearnerHandle, means: SyncMeans): boolean {
     const { diffSyncsMax, snapSyncsMax } = this.#core.options
@@ -351,11 +361,12 @@ export class LearnerSync {
       this.#core.send(to, packet(PacketType.proposal, zxid, bytes))
     }
     const syncedTo = this.#source.committedTo()
-    // The learner sends nothing until it has received all of this.
+    // Allow extra time for a long history, because the learner sends nothing until it has received
+    // all of it.
     const extraTicks = Math.floor(this.#transferTo(handle).sentBytes / SLOW_BYTES_PER_TICK)
     handle.newLeaderSent(syncedTo, this.#core.options.initLimitTicks + extraTicks)
-    // Learners activate the configuration that NEWLEADER names. Observers are not sent open
-    // proposals.
+    // Learners activate the configuration that NEWLEADER names. An observer doesn't get uncommitted
+    // proposals, so it must not be given the configuration of an open reconfig.
     const isOpen = isOpenReconfig(members.lastSeen, syncedTo)
     const named = handle.isObserver && isOpen ? members.committed : members.lastSeen
     const config = utf8Bytes(printMembership(named))

@@ -1,10 +1,11 @@
 /**
  * Decides when a learner gives up a leader that has fallen silent (decision 18). Leaving only helps
  * if the other voters can elect another leader. So a learner that has heard nothing for half of the
- * limit asks them, and leaves at the limit if a quorum doubts the leader too, or has none. Without
- * such a quorum, initLimit and syncLimit apply as they do in Apache.
+ * time limit asks the other voters. At the limit, it leaves if a quorum of them doubts the leader
+ * too or has no leader. Without such a quorum, initLimit and syncLimit apply as they do in Apache.
  *
- * Time is counted in checks of this member's own alarm, so a pause of its process adds nothing.
+ * Time is counted in checks of this member's own alarm, so a pause of its own process doesn't count
+ * as the leader's silence.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
@@ -17,23 +18,35 @@ import { isQuorumOfAll, withoutOther } from './quorum.ts'
 /** The leader's time limit is divided into this many checks. */
 const LIMIT_CHECKS = 8
 const DOUBT_CHECKS = LIMIT_CHECKS / 2
-/** The others are asked at every check. An answer counts for this many checks. */
+/**
+ * The other voters are asked about the leader at every check. An answer stays valid for this many
+ * checks.
+ */
 const ANSWER_CHECKS = 2
-/** A working link carries a ping at every second check, or a little later. */
+/**
+ * A link counts as quiet after this many checks without a packet. A working link carries a ping at
+ * every second check, or a little later.
+ */
 const QUIET_CHECKS = 3
 
 /** What another voter has said about the leader during the present silence. */
 interface Opinion {
-  /** `elsewhere`: it looks for a leader, or has another one. */
+  /** `elsewhere` means that the voter is looking for a leader, or follows a different one. */
   readonly kind: 'trusts' | 'doubts' | 'elsewhere'
   readonly atCheck: number
 }
 
 /** What the watch needs from its learner. */
 interface Watched {
-  /** The learner waits for its own disk, so the silence isn't the leader's fault. */
+  /**
+   * Whether the learner is waiting for its own disk, in which case the silence isn't the leader's
+   * fault.
+   */
   isBusy(): boolean
-  /** The learner is served by a follower, and can move without disturbing other members. */
+  /**
+   * Whether the learner is served by a follower (an observer master), in which case it can move
+   * without disturbing other members.
+   */
   hasMaster(): boolean
   /** Opens a second connection to the leader. Call `onReached` if that succeeds. */
   probe(): void
@@ -45,12 +58,17 @@ export class LeaderWatch {
   readonly #learner: Watched
   readonly #opinions = new Map<PeerId, Opinion>()
   #isServed = false
-  /** The `leader.timeoutMs` that the leader pings for. Apache and version 0.4 state none. */
+  /**
+   * The `leader.timeoutMs` that the leader states in its pings. Apache and version 0.4 state none.
+   */
   #statedMs: number | undefined = undefined
   /** The leader's last ping showed that it gets no answers from a quorum, or no commits. */
   #isLeaderStuck = false
   #hasHeard = false
-  /** Checks since the leader last did its work, and since its link last carried anything. */
+  /**
+   * `#silentChecks` counts the checks since the leader last showed that it works. `#quietChecks`
+   * counts those since anything last arrived on its link.
+   */
   #silentChecks = 0
   #quietChecks = 0
   /** The leader has been heard again during the present silence. */
@@ -58,7 +76,7 @@ export class LeaderWatch {
   /** For how many checks of this silence the network may have been down. */
   #outageChecks = 0
   #durable: Zxid
-  /** The history at the last check. */
+  /** The last and the delivered zxid of the history, as of the previous check. */
   #last: Zxid
   #delivered: Zxid
 
@@ -98,7 +116,7 @@ export class LeaderWatch {
     if (type !== PacketType.ping && type !== PacketType.upToDate) return
     const notes = readPingNotes(authinfo)
     this.#statedMs = notes['leader-timeout']
-    // Apache says nothing, but its proposals stay open.
+    // Apache doesn't report that it is stuck, but it shows in proposals that stay uncommitted.
     const hasOpen = this.#isServed && this.#core.history.undelivered > 0
     this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
@@ -113,7 +131,7 @@ export class LeaderWatch {
     this.#durable = upTo
   }
 
-  /** Hears a voter. Returns whether to give up the leader. */
+  /** Handles a voter's notification. Returns whether to give up the leader. */
   onNotification(from: PeerId, { leader, stance, state }: Notification): boolean {
     const isElsewhere = state === SenderState.looking || Number(leader) !== this.#leader
     const kind = isElsewhere ? 'elsewhere' : stance?.doubts === true ? 'doubts' : 'trusts'
@@ -189,13 +207,15 @@ export class LeaderWatch {
 
   #ask(): void {
     const { contacts, isObserver, me, members, voting } = this.#core
-    // The administrator of an Apache leader has chosen syncLimit with its garbage collections in
-    // mind. Such a leader only counts as silent if its machine accepts no connection either.
+    // Be more patient with an Apache leader, because its administrator has chosen syncLimit to
+    // allow for garbage collection pauses. Such a leader only counts as silent if its machine
+    // accepts no connection either.
     const isProbed = this.#isUnstated && this.#quietChecks >= QUIET_CHECKS
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
     const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
     if (isObserver) {
-      // Voters of every kind answer an observer that says that it is looking.
+      // Send a looking vote, because both Apache's and our voters answer an observer that is
+      // looking.
       this.#core.notify(members.voters, this.#core.ownVote(), SenderState.looking, stance)
       return
     }
@@ -206,7 +226,8 @@ export class LeaderWatch {
   #opinionOf(id: PeerId): Opinion['kind'] | undefined {
     const opinion = this.#opinions.get(id)
     if (opinion === undefined) return undefined
-    // Members that can't be asked only speak when they look for a leader, and less and less often.
+    // Keep old opinions of members that can't be asked. They send votes only while they look for a
+    // leader, and at growing intervals.
     const isRecent = this.#silentChecks - opinion.atCheck <= ANSWER_CHECKS
     return isRecent || this.#core.contacts.givesNoStance(id) ? opinion.kind : undefined
   }
@@ -232,7 +253,10 @@ export class LeaderWatch {
     })
   }
 
-  /** Whether this member and the given voters are a quorum, or an oracle may make them one. */
+  /**
+   * Whether this member and the given voters are a quorum, or could be one with the oracle's
+   * permission.
+   */
   #isQuorum(has: (id: PeerId) => boolean): boolean {
     const { me, members, options } = this.#core
     const rules = members.rules.map(rule => (options.hasOracle ? withoutOther(rule, me) : rule))

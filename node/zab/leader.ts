@@ -198,7 +198,7 @@ export class Leader {
     }
   }
 
-  /** Hears a voter. */
+  /** Handles a voter's notification. */
   onNotification(from: PeerId, notification: Notification): void {
     this.#leadership.onNotification(from, notification)
   }
@@ -303,8 +303,8 @@ export class Leader {
       return
     }
     if (this.#phase !== 'accepting') this.#offer(handle)
-    // While a quorum can commit, a single voter does not end the epoch. It observes until the next
-    // one.
+    // As long as a quorum can commit, don't end the epoch for a single voter that can't join it.
+    // That voter observes until the next epoch.
     if (this.isEstablished && this.#broadcast.canCommit) return
     // A voter that promised a later epoch can never join this one. A voter whose promise for this
     // epoch was lost with its link cannot give it again. A new epoch admits both.
@@ -369,9 +369,9 @@ export class Leader {
 
   /**
    * Chooses the ensemble id, which is this member's, a follower's, or a new one. A follower's id
-   * never replaces one that this disk has, because that follower would take it as proof of a common
-   * history. A quorum with an Apache member chooses no new one: Apache members store none, so the
-   * next leader might not get it.
+   * never replaces one that this disk has, because that follower would take the matching id as
+   * proof of a common history. No new id is chosen if the quorum includes an Apache member. Apache
+   * members don't store the id, so the next leader might not know it.
    */
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core

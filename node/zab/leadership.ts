@@ -27,7 +27,10 @@ export class Leadership {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #leader: LeaderState
-  /** Voters that were heard looking, or with another leader, and have not connected since. */
+  /**
+   * Voters that were last heard looking for a leader or following another one, and haven't
+   * connected since.
+   */
   readonly #searching = new Set<PeerId>()
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
@@ -66,7 +69,8 @@ export class Leadership {
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
     if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
-    // This is how Apache's members learn of a successor. If the answer is no help, they ask again.
+    // A newly appointed leader ignores these votes at first, because Apache's members learn of a
+    // successor by sending them. If our answer doesn't help such a member, it sends its vote again.
     if (this.#isAppointed && this.#halfTicks === 0 && !this.#leader.isEstablished()) return
     this.#searching.add(id)
     if (this.#isHoldingOn) this.#checkQuorum()
@@ -92,7 +96,8 @@ export class Leadership {
   onLinkLost(id: PeerId): void {
     if (this.#core.members.isVoter(id)) this.#lost.add(id)
     if (!this.#leader.isEstablished() || this.#isFollowed) return
-    // Voters that have asked until now were told of a quorum, and are connecting.
+    // Voters that were looking have been told that this leader has a quorum, so assume that they
+    // are connecting.
     this.#searching.clear()
     const afterMs = this.#core.options.tickTimeMs / 4
     this.#core.emit({ do: 'setAlarm', name: AlarmName.quorum, afterMs })
@@ -122,7 +127,8 @@ export class Leadership {
         this.#core.leave('no other voter follows, and the oracle does not speak for it')
       }
     } else if (!wasAlone && (phase === 'accepting' || phase === 'promises')) {
-      // The other voter has not promised this epoch, and could begin it too: see `loneEpoch`.
+      // The other voter has not promised this epoch, and could begin the same epoch itself: see
+      // `loneEpoch`.
       this.#core.leave('an epoch without the other voter is needed', me)
     } else {
       if (!wasAlone) this.#core.note('leads without the other voter', { why: 'the oracle says 1' })
@@ -173,7 +179,7 @@ export class Leadership {
   }
 
   /**
-   * Asks the voters that haven't connected for their state. One that has elected another leader
+   * Asks the voters that haven't connected for their state. A voter that has elected another leader
    * sends no votes by itself.
    */
   #askAbsentVoters(): void {

@@ -1,4 +1,4 @@
-/** What a leader knows of one learner: one record per link, no more. */
+/** What a leader knows about one learner. There is exactly one such record for each link. */
 import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../lib/wire/records/quorum.ts'
@@ -97,7 +97,8 @@ export class LearnerHandle {
   #acked: Zxid = NO_ZXID
   #hasSpace = true
   /**
-   * An earlier end of the leader's log, and for how many half ticks the learner has not reached it.
+   * A zxid at which the leader's log ended earlier, and for how many half ticks the learner has
+   * failed to acknowledge it.
    */
   #awaited: Zxid = NO_ZXID
   #awaitedHalfTicks = 0
@@ -215,8 +216,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether this learner has spoken since `rival` first came with the same id. Until then, the rival
-   * may be this learner after a quick restart. It tries again, and soon replaces a silent link.
+   * Whether this learner has sent anything since `rival` first connected with the same id. Until it
+   * has, the rival may be the same learner after a quick restart. A refused rival connects again,
+   * and soon replaces this link if it stays silent.
    */
   isAliveBeside(rival: LearnerHandle): boolean {
     const { processId } = rival.#introduction
@@ -259,7 +261,8 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
-    // Answers come in order. So after an unrecorded ping, none is recorded until that is answered.
+    // Answers arrive in the order of the pings. So after an unrecorded ping, record no further ping
+    // until that one has been answered.
     if (this.#pings.length < PINGS_MAX && this.#furtherPings === 0) this.#pings.push(round)
     else this.#furtherPings++
   }

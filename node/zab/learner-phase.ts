@@ -1,4 +1,4 @@
-/** How far a learner has come. */
+/** The phases that a learner goes through. */
 export type LearnerPhase =
   /** The learner is trying to reach the leader. */
   | 'connecting'

@@ -65,8 +65,8 @@ export class Learner {
   /** True if the observer master is an Apache member. */
   #isMasterSlow = false
   /**
-   * Whether pings may be answered early. Apache's leader expects nothing but the ack after
-   * NEWLEADER.
+   * Whether this member may send pings before it has acknowledged NEWLEADER. Apache's leader
+   * expects nothing but the ack at that point.
    */
   #takesEarlyPings = false
   /** True if more of the history has been written since the last check. */
@@ -133,8 +133,8 @@ export class Learner {
 
   /**
    * Sets a deadline for a leader that isn't known to be up, because it was appointed or its
-   * election connection has ended. It must accept the link or say that it leads, in the time that
-   * this many messages take in a row.
+   * election connection has ended. The leader must accept our connection, or announce that it
+   * leads, within the time that `messages` consecutive messages take.
    */
   expectSignOfLife(messages: number): void {
     if (this.#expectsSignOfLife) return
@@ -142,20 +142,21 @@ export class Learner {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: messages * ONE_WAY_MS })
   }
 
-  /** Hears a voter. */
+  /** Handles a voter's notification. */
   onNotification(from: PeerId, notification: Notification): void {
     if (this.#watch.onNotification(from, notification)) this.#depose()
     else if (from === this.leader && !this.#watch.isServed) this.#onElected(notification)
   }
 
-  /** The leader has spoken on the election connection, and hasn't served this member yet. */
+  /** Handles a notification from the elected leader, which hasn't served this member yet. */
   #onElected({ round, state }: Notification): void {
     if (state === SenderState.leading) {
       if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
       this.#expectsSignOfLife = false
       return
     }
-    // A learner often knows the result before its leader, which then still looks in the same round.
+    // A learner often knows the result of an election before the leader does. So it is normal that
+    // the leader is still looking in the same round.
     const own = this.#core.voting.vote.round
     if (own === APPOINTED_ROUND || round <= own || this.#link >= 0) return
     this.#giveUp(`leader ${this.leader} has moved on to another election`)
@@ -174,8 +175,8 @@ export class Learner {
 
   /**
    * Leaves the leader if the quorum needs this member's vote. An Apache leader counts a voter that
-   * only observes towards its quorum, although that voter acknowledges nothing. If the others are
-   * no quorum without it, a new epoch must begin, in which it counts.
+   * only observes towards its quorum, although that voter acknowledges nothing. If the other voters
+   * aren't a quorum without this one, a new epoch must begin, in which this voter's acks count.
    */
   #leaveIfVoteIsNeeded(): void {
     const { contacts, isObserver, me, members } = this.#core
@@ -315,7 +316,8 @@ export class Learner {
       this.#giveUp(`the link to leader ${this.leader} broke`)
       return
     }
-    // The leader has sent nothing yet: a proxy or a service mesh may accept before the leader does.
+    // The leader has sent nothing yet, so treat this as a failed attempt to connect. A proxy or a
+    // service mesh may accept the connection before the leader listens.
     this.#phase = 'connecting'
     this.#onConnectFailed()
   }
@@ -351,7 +353,7 @@ export class Learner {
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
     if (name === AlarmName.handOver && this.#phase === 'connecting') {
-      // It may just not know yet that it was appointed, so it hasn't failed.
+      // The leader may just not know yet that it was appointed, so don't count it as failed.
       this.#core.leave(`leader ${this.leader} shows no sign of life (connecting)`)
     }
     if (name === AlarmName.watch && this.#watch.onAlarm()) this.#depose()
@@ -365,7 +367,8 @@ export class Learner {
       return
     }
     this.#master?.onTick()
-    // A large snapshot may take longer than initLimit to write. A disk that hangs stays silent.
+    // Ping the leader while the write makes progress, because a large snapshot may take longer than
+    // initLimit to write. If the disk hangs, no ping is sent.
     if (this.#hasPersisted && this.#takesEarlyPings && this.#phase === 'logging') {
       this.#core.send([this.#link], packet(PacketType.ping))
     }
@@ -379,7 +382,10 @@ export class Learner {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.tick, afterMs })
   }
 
-  /** Leaves a leader that has failed. If it never served this member, others go first next time. */
+  /**
+   * Leaves a leader that has failed. If it never served this member, the next election prefers
+   * other candidates.
+   */
   #giveUp(reason: string): void {
     if (this.#watch.isServed || this.#servedBy !== undefined) this.#core.leave(reason)
     else this.#core.leaveFailed(this.leader, reason)
@@ -573,7 +579,8 @@ export class Learner {
   /**
    * Adopts the leader's configuration. A member must know the configuration of every reconfig in
    * its log, even after a crash. So a newer configuration is written before the history that holds
-   * its reconfig, and a void one is replaced only after its reconfig is truncated.
+   * its reconfig, and a configuration that the leader doesn't have is replaced only after its
+   * reconfig has been truncated.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return
@@ -648,7 +655,8 @@ export class Learner {
     this.#phase = 'serving'
     this.#core.survey.onServing()
     if (this.#admission.hasLeaderId) this.#core.confirmEnsemble()
-    // The leader has synchronised the others, or does so now.
+    // Trust the disks of the other members, because the leader has synchronised them or is doing so
+    // now.
     for (const { id } of this.#core.members.known.members) this.#core.survey.trustDisk(id)
     const isObserver = this.#core.isObserver
     const config = this.#delivery.configInForce(this.#config)

@@ -1,6 +1,6 @@
 /**
- * Measures the silence on a link in half ticks of the member's own alarm. So after a pause, the
- * member sees one late alarm, not a dead link (quorum.md "Liveness").
+ * Measures the silence on a link in half ticks of the member's own alarm. So after a pause of its
+ * own process, the member sees one late alarm, not a dead link (quorum.md "Liveness").
  */
 export class Silence {
   /** How often something was received. */

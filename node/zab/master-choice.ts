@@ -14,9 +14,9 @@ export class MasterChoice {
 
   /**
    * Returns the next follower to try. Each observer begins with a different follower, and tries the
-   * next when one fails. Followers accept observers once the leader is established. An open
-   * reconfig may make this observer a voter that the leader needs for that, so after many failures
-   * the answer is undefined: the observer connects to the leader.
+   * next when one fails. Followers accept observers once the leader is established. But if an open
+   * reconfig makes this observer a voter, the leader may need it in order to become established. So
+   * after many failures the method returns undefined, and the observer connects to the leader.
    */
   next(masters: readonly PeerId[]): PeerId | undefined {
     if (masters.length === 0 || this.#failures >= this.#failuresMax) return undefined

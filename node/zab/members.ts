@@ -144,8 +144,8 @@ export class Members {
   }
 
   /**
-   * Lets `id` count as a majority of two voters by itself, until `standTogether` or a new
-   * configuration.
+   * Lets `id` form a quorum by itself if there are two voters. That lasts until `standTogether` is
+   * called or the configuration changes.
    */
   standAlone(id: PeerId): void {
     this.#isAlone = this.isOneOfTwo(id)
@@ -165,7 +165,7 @@ export class Members {
     return this.#voters
   }
 
-  /** Whether any configuration that may count has a server line for `id`. */
+  /** Whether any configuration that may count has a `server.N` line for `id`. */
   isListed(id: PeerId): boolean {
     return (memberOf(this.known, id) ?? memberOf(this.lastSeen, id)) !== undefined
   }
@@ -202,9 +202,9 @@ export class Members {
   }
 
   /**
-   * Takes the configuration that a leader saw last, now that its history is ours. If ours is a
-   * different one, it belongs to a transaction that was truncated. Returns how the new one compares
-   * with ours.
+   * Adopts the leader's last seen configuration, after this member has taken over the leader's
+   * history. If our own last seen configuration differs, it belongs to a transaction that was
+   * truncated. Returns how the new one compares with ours.
    */
   seeLeaders(membership: Membership): 'nothing' | 'older' | 'newer' {
     if (!this.isReconfigEnabled || membership.version < this.#committed.version) return 'nothing'

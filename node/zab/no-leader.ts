@@ -7,7 +7,7 @@ import type { Verdict } from './disks/verdict.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** What a member does in an election. The names are facts of the log line `no leader yet`. */
+/** What a member does in an election. The names appear as keys in the log line `no leader yet`. */
 export type ElectionStatus =
   | 'agree'
   /** The member votes for another member, or in another round. */
@@ -51,7 +51,7 @@ const MISSING_LOG =
 interface ElectionContext {
   /** True if a quorum follows a leader that has this member's id. */
   readonly isLed: boolean
-  /** True while members that were started together may still be on their way. */
+  /** True while members that were started at the same time as this one may still be starting up. */
   readonly isEarly: boolean
   /** Members whose reports are newer than the verdict. */
   readonly confirming: ReadonlySet<PeerId>
@@ -73,7 +73,8 @@ export function questionOf(
     return { kind, text: questionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
-  // A member that stays out holds up no election, and its disk may have been emptied since.
+  // A member that stays out of the ensemble doesn't block an election, and its disk may have been
+  // emptied since its last report.
   const holdsUp = (id: PeerId): boolean => id === core.me || !core.survey.reports.get(id)?.staysOut
   if ([...inConflict].some(holdsUp)) {
     const ids = [...inConflict].sort((a, b) => a - b).join(', ')

@@ -38,8 +38,8 @@ export class ObserverMaster {
   readonly #revalidations: Route[] = []
   /**
    * Apache members accept the answer to a sync only at its place among the commits (SyncRequests).
-   * A zkcluster leader confirms syncs later than that, so transactions that it commits meanwhile
-   * are held back.
+   * A zkcluster leader confirms syncs later than that, so the transactions that it commits in the
+   * meantime are held back from Apache's observers.
    */
   readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
@@ -140,7 +140,7 @@ export class ObserverMaster {
       } else if (opcode === OpCode.createSession) {
         this.#routes.attached(session, origin)
       } else if (this.#routes.hasMoved(session, origin)) {
-        // The client has left the connection that waits for the answer.
+        // Drop the request. Its client has moved on from the connection that it was sent on.
         return
       }
     }
@@ -202,8 +202,8 @@ export class ObserverMaster {
         return
       case PacketType.ackEpoch:
         if (handle.phase !== 'offered') break
-        // The observer followed a faster master in this epoch. What it has is committed, and must
-        // not be truncated.
+        // The observer has followed another master that was further ahead in this epoch. Its
+        // transactions are committed, and must not be truncated.
         if (epochOf(received.zxid) === this.#epoch && received.zxid > history.delivered) {
           this.#close(handle, 'is ahead of this member')
           return

@@ -16,13 +16,16 @@ export interface ZabOptions {
    */
   readonly leaderTimeoutMs: number
   /**
-   * After this many commits the leader chooses followers that get proposals late
-   * (deferred-proposals.ts). With 0, it never does.
+   * After this many commits the leader chooses which followers get their proposals only together
+   * with the commits (deferred-proposals.ts). With 0, it never does.
    */
   readonly deferAfterCommits: number
   /** A commit counts as late if it takes longer than this. */
   readonly lateCommitMs: number
-  /** The ack of every n-th transaction is reported, with its sender. With 0, none is. */
+  /**
+   * For every n-th transaction, the acks are reported to the metrics, each with its sender. With 0,
+   * no acks are reported.
+   */
   readonly ackTimedEvery: number
   /**
    * The time limit for reaching the leader (`connectToLearnerMasterLimit`). With 0, initLimit
@@ -112,8 +115,8 @@ export interface ZabOptions {
    */
   readonly startWaitMs: number
   /**
-   * A random number that this process gives as its id to an ensemble without one. With 0, it gives
-   * none.
+   * The random id that this process gives to an ensemble that has none yet. With 0, it assigns no
+   * id.
    */
   readonly freshId: bigint
 }

@@ -1,8 +1,8 @@
 /**
- * Oracle quorums (`oraclePath`, quorum.md "Quorums"): one of two voters is away, and an external
- * oracle knows whether the other may continue. Each decision that lacks the majority is a new
- * question. The answer holds only for the step in which it arrives (`Peer`). In that step this
- * member alone is a majority of two (`withoutOther`).
+ * Oracle quorums (`oraclePath`, quorum.md "Quorums"): when one of two voters is away, an external
+ * oracle decides whether the other may continue. The oracle is asked again for each decision that
+ * lacks a majority. The answer holds only for the step in which it arrives (`Peer`). In that step
+ * this member alone counts as a quorum (`withoutOther`).
  *
  * No oracle can prove that an empty disk holds the history of the ensemble. A member with an empty
  * disk waits for the other voter, unless the administrator has marked it as new (`initialize`).

@@ -101,7 +101,10 @@ export interface LearnerDescription {
 /** The next leader, if it is named without an election. */
 interface Appointment {
   readonly next: PeerId
-  /** True if this member has named the leader, so that the news must first reach it. */
+  /**
+   * True if this member has named the leader, in which case that leader has yet to learn of its
+   * appointment.
+   */
   readonly isOwn: boolean
 }
 
@@ -111,9 +114,9 @@ const WAITING_MAX = 1024
 export class Peer {
   readonly #core: Core
   /**
-   * The newest vote of each member for an election that has not begun here. It arrived while the
-   * old role was ending, or in that role's last two half ticks. Such a vote counts as soon as the
-   * election begins, so this member need not wait until the sender repeats it.
+   * The newest vote of each member for an election that hasn't begun on this member yet. Such a
+   * vote arrived while the old role was ending, or in that role's last two half ticks. It counts as
+   * soon as the election begins, so this member need not wait until the sender repeats it.
    */
   #waiting = new Map<PeerId, Notification>()
   /** The votes from the previous half tick. */
@@ -203,7 +206,10 @@ export class Peer {
     return effects
   }
 
-  /** This member's disk first, then those of the members that it has heard and does not serve with. */
+  /**
+   * The report of this member's disk, followed by those of the other members that it has heard.
+   * While it serves, the members that serve with it are left out.
+   */
   disks(): Disks {
     const all = [...this.#core.disks()]
     const shown = [this.#core.me, ...(this.#splitWatch?.rivals ?? [])]
@@ -313,9 +319,9 @@ export class Peer {
   }
 
   /**
-   * Starts a new election connection with the current vote. Apache repeats the last one, which may
-   * be older than writes of this member. A peer with an emptied disk would then take that vote for
-   * the best.
+   * Sends the current vote on a new election connection. Apache repeats the last vote that it sent,
+   * which may be older than writes of this member. A peer with an emptied disk would then take that
+   * vote for the best.
    */
   #onPeerUp(peer: PeerId): void {
     this.#core.contacts.onPeerUp(peer)
@@ -383,7 +389,8 @@ export class Peer {
     if (active instanceof Election) active.onReport(from, notification)
     else this.#reconsider(from, notification)
     if (!this.#core.members.isVoter(from)) {
-      // Two members that have no vote for each other would answer each other's answers for ever.
+      // Answer only a member that is looking. Otherwise two members that don't consider each other
+      // voters would answer each other forever.
       if (notification.state === SenderState.looking) this.#answer(from)
       return
     }
@@ -392,7 +399,8 @@ export class Peer {
       return
     }
     const { round, stance, state } = notification
-    // The announcement of a successor may overtake the packet that names it.
+    // A successor's announcement may arrive before the old leader's packet that names the
+    // successor.
     const isSuccessor =
       this.#isServing && state === SenderState.leading && round === APPOINTED_ROUND
     if (state === SenderState.looking || isSuccessor) this.#waiting.set(from, notification)
@@ -429,7 +437,8 @@ export class Peer {
     if (disk === undefined || !this.#core.members.isListed(from)) return
     if (this.#isServing) {
       if (!replaces(disk, this.#core.report())) return
-      // It brings the new voters to the election, also if the sender has no vote here.
+      // Keep this notification for the coming election. It tells this member the new voters, even
+      // if the sender isn't a voter in our configuration.
       this.#waiting.set(from, notification)
       this.#core.leave(`a recovery chose the history of member ${from}`)
     } else if (active instanceof Leader && this.#core.judge().inConflict.has(this.#core.me)) {

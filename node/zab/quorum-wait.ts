@@ -4,7 +4,7 @@ const FIRST_HALF_TICKS = 2
  * How long an elected leader without a quorum waits before it gives way to a voter that looks for a
  * leader. Voters can be lost between their vote and their first packet, or change their vote
  * (ZOOKEEPER-3109). Without this limit all other members would wait for initLimit. The wait doubles
- * after each failure in a row, so that slow followers get enough time. A wait of `fixedMs`
+ * with each consecutive failure, so that slow followers get enough time. A wait of `fixedMs`
  * (`leader.maxTimeToWaitForEpoch`) never changes.
  */
 export class QuorumWait {

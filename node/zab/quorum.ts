@@ -38,8 +38,8 @@ export function isQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolea
 }
 
 /**
- * Reduces a majority of two to `id` alone, for when `id` may continue without the other voter.
- * Every other rule stays as it is (`oraclePath`, quorum.md "Quorums").
+ * If the rule has exactly two voters, returns a rule in which `id` alone is a quorum. Any other
+ * rule is returned unchanged (`oraclePath`, quorum.md "Quorums").
  */
 export function withoutOther(rule: QuorumRule, id: PeerId): QuorumRule {
   const isPair = rule.voters.length === 2 && !rule.isHierarchical && rule.voters.includes(id)

@@ -29,7 +29,7 @@ export class SessionRoutes {
 
   /** Forgets a session that this transaction ends. */
   delivered(txn: Uint8Array): void {
-    // Called for every transaction, so most create no view.
+    // This runs for every transaction, so check one byte first and avoid creating a DataView.
     if (txn[TXN_TYPE_OFFSET + 3] !== CLOSE_SESSION_BYTE || this.#routes.size === 0) return
     const view = new DataView(txn.buffer, txn.byteOffset, txn.byteLength)
     if (view.getInt32(TXN_TYPE_OFFSET) !== OpCode.closeSession) return

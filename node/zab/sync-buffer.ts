@@ -99,7 +99,10 @@ export class SyncBuffer {
     return steps
   }
 
-  /** How many of the first entries directly follow `start` in `history`. */
+  /**
+   * Returns how many of the received entries, counted from the first, `history` already has
+   * directly after `start`.
+   */
   #commonWith(history: History): number {
     if (!history.has(this.start)) return 0
     const from = history.indexAfter(this.start)

@@ -18,7 +18,8 @@ export type SyncPlan =
  */
 export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   if (peer === max) return { kind: 'diff', zxid: peer, from: history.indexAfter(peer) }
-  // epoch<<32 names no transaction: Apache reports it for a history that ends before that epoch.
+  // A zxid with the counter 0 isn't a transaction. Apache reports it for a history that ends before
+  // that epoch.
   const isNewEpoch = counterOf(peer) === 0 && peer !== 0n
   if (peer > max) {
     if (isNewEpoch) return { kind: 'snap' }

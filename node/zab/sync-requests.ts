@@ -1,8 +1,8 @@
 /**
  * `sync` on the leader. It is answered when everything proposed before it is committed. Unless
- * switched off, a quorum must also have answered a ping that was sent after the sync arrived. That
- * proves that no newer leader can have committed anything before (ZOOKEEPER-1675: sync and read are
- * linearizable).
+ * `isSyncConfirmed` is off, a quorum must also have answered a ping that was sent after the sync
+ * arrived. That proves that no newer leader can have committed anything before the sync
+ * (ZOOKEEPER-1675: sync and read are linearizable).
  *
  * Apache learners get the answer that Apache's leader gives: unconfirmed, and at its place among
  * the commits, before the commit of any later write. Their CommitProcessor accepts answers only in
@@ -86,8 +86,9 @@ export class SyncRequests {
   }
 
   /**
-   * Answers all syncs that can be answered, oldest first. Apache's SYNC has the zxid 0. Ours names
-   * a transaction, and observer masters pass the answer on after it.
+   * Answers all syncs that can be answered, oldest first. Apache's SYNC has the zxid 0. Our SYNC
+   * has the zxid of a transaction, and an observer master passes the answer on after that
+   * transaction.
    */
   answer(): void {
     const { delivered } = this.#core.history

@@ -74,7 +74,10 @@ export class Voting {
     if (!isEstablished) this.#elected = this.#vote
   }
 
-  /** Makes the vote name the leader's epoch from now on, instead of that of its history. */
+  /**
+   * Makes the vote name the leader's epoch from now on, instead of the epoch that the leader had
+   * during the election.
+   */
   establish(epoch: number): void {
     this.#vote = { ...this.#vote, peerEpoch: BigInt(epoch) }
   }
@@ -95,8 +98,8 @@ export class Voting {
   }
 
   /**
-   * Notes that this leader ends its epoch because a voter has accepted `epoch`. The next one admits
-   * the voter, even if the voter connects too late to report its epoch again.
+   * Notes that this leader ends its epoch because a voter has accepted `epoch`. The next epoch will
+   * be high enough for the voter, even if the voter connects too late to report its epoch again.
    */
   skipEpoch(epoch: number): void {
     this.#epochFloor = epoch

@@ -13,7 +13,10 @@ import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 
-/** Voters 1..n, then observers. */
+/**
+ * Builds a configuration in which the voters have the ids from 1, and the observers have the
+ * following ids.
+ */
 export function membership(voters: number, observers: number, groups: string = ''): Membership {
   const lines = [groups]
   for (let id = 1; id <= voters + observers; id++) {

@@ -2,7 +2,10 @@
 import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
 
-/** `1a:9`: epoch 1 up to counter 9. The letter stands for its first transaction; `?`: unknown. */
+/**
+ * Parses terms from text. `1a:9` is epoch 1 up to counter 9. The letter identifies the epoch's
+ * first transaction, and `?` means that it is unknown.
+ */
 export function termsOf(text: string): Term[] {
   return [...text.matchAll(/(\d+)(.):(\d+)/g)].map(([, epoch, letter = '', counter]) => {
     const checksum = letter === '?' ? 0 : letter.charCodeAt(0)

@@ -62,7 +62,10 @@ export class Driver<R extends { on(input: RoleInput): void }> {
     this.role = role
   }
 
-  /** For example `COMMIT 2:1 to 2, deliver 2:1`. Alarms, notes and metrics are left out. */
+  /**
+   * Runs `act` and describes its effects, as in `COMMIT 2:1 to 2, deliver 2:1`. Alarms, notes and
+   * metrics are left out.
+   */
   during(act: () => void): string {
     const effects = this.core.beginStep()
     act()
@@ -95,7 +98,10 @@ export class Driver<R extends { on(input: RoleInput): void }> {
     return this.#effects.findLast(each => each.do === kind) as Extract<Effect, { do: K }>
   }
 
-  /** Undefined if the reaction doesn't come within 30 ticks. */
+  /**
+   * Returns the number of ticks until the role's effects include `reaction`, or undefined if that
+   * doesn't happen within 30 ticks.
+   */
   ticksUntil(reaction: string, everyHalfTick?: () => unknown): number | undefined {
     for (let ticks = 0.5; ticks <= 30; ticks += 0.5) {
       if (this.alarm('tick').includes(reaction)) return ticks

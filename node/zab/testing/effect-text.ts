@@ -53,7 +53,10 @@ function stepText(step: Step): string {
   }
 }
 
-/** What a member does for its clients or reports about itself. Undefined: not worth a line. */
+/**
+ * Describes what a member does for its clients or reports about itself. Returns undefined for an
+ * effect that isn't worth a line.
+ */
 export function effectText(effect: Effect): string | undefined {
   switch (effect.do) {
     case 'deliver':

@@ -6,7 +6,7 @@ import { LearnerHandle } from '../learner-handle.ts'
 const LIMIT_TICKS = 10
 
 interface HandleOptions {
-  /** Absent: the id. */
+  /** The id of the link. It defaults to the learner's id. */
   readonly link?: LinkId
   readonly isObserver?: boolean
   readonly features?: number

@@ -351,7 +351,7 @@ export class ScriptedEnsemble {
     this.#input(member, { on: 'propose', entries: [entry] })
   }
 
-  /** `1,2,4o`: voters and observers of the proposed configuration. */
+  /** Proposes a reconfig. `list` names the members, as in `1,2,4o`, where `o` marks an observer. */
   #reconfigure(member: Member, list: string): void {
     const peer = member.peer
     if (peer === undefined || !peer.canPropose) {

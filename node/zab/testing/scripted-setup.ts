@@ -16,13 +16,14 @@ export interface Setup {
   readonly epochOf: (id: PeerId) => number
   readonly lastOf: (id: PeerId) => Zxid
   readonly idOf: (id: PeerId) => bigint
-  /** The command gives no data: the members are new, and marked so (`initialize`). */
+  /** True if the command gives the members no data. They are then marked as new (`initialize`). */
   readonly areNew: boolean
 }
 
 /**
- * `voters=3 observers=1 last=1=0x100000004,2=-1 epochs=1=2,2=1 reconfig=1 features=0
- * masters=1 oracle=1 counter=3 ids=1=0xab`; `epochs=1` is for all.
+ * Parses the arguments of the `ensemble` command, such as `voters=3 observers=1
+ * last=1=0x100000004,2=-1 epochs=1=2,2=1 reconfig=1 features=0 masters=1 oracle=1 counter=3
+ * ids=1=0xab`. A value without ids, as in `epochs=1`, applies to all members.
  */
 export function parseSetup(words: readonly string[]): Setup {
   const given = new Map(
@@ -46,7 +47,7 @@ export function parseSetup(words: readonly string[]): Setup {
   }
 }
 
-/** `1=a,2=b`, or one value for all. */
+/** Parses values by member id, such as `1=a,2=b`, or a single value for all members. */
 function pairs(text: string | undefined): Map<string, string> {
   const found = new Map<string, string>()
   for (const pair of (text ?? '').split(',').filter(word => word !== '')) {

@@ -3,7 +3,7 @@ import { packetName } from '../../../lib/wire/records/quorum.ts'
 import type { Core } from '../core.ts'
 import type { LinkId } from '../inputs.ts'
 
-/** What `act` makes a member send to `link`, as `COMMIT 3`. */
+/** Returns the packets that a member sends to `link` during `act`, in the form `COMMIT 3`. */
 export function sentDuring(core: Core, link: LinkId, act: () => void): string[] {
   const effects = core.beginStep()
   act()
