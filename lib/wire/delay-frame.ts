@@ -7,15 +7,15 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * Identifies a delay frame. It stands where a notification has its state, and members skip a
- * notification with an unknown state.
+ * Identifies a delay frame. The mark is at the offset where an election notification has its state.
+ * Members that don't know delay frames see a notification with an unknown state, and skip it.
  */
 const MARK = 0x7a6b_6466
 
 /** One link, as the member at one end has measured it in the last few seconds. */
 export interface LinkReport {
   readonly to: PeerId
-  /** The shortest round trip of the last minute, which is the distance. */
+  /** The shortest round trip of the last minute. It shows how far apart the two members are. */
   readonly leastMs: number
   /** The mean round trip. It includes retransmissions, and the time that both processes wait. */
   readonly meanMs: number
@@ -28,7 +28,7 @@ export interface LinkReport {
 export interface DelayReport {
   /** How late the sender's timers are on average. */
   readonly cpuMs: number
-  /** The mean duration of a write of its transaction log. */
+  /** The mean time that the sender takes to write to its transaction log. */
   readonly diskMs: number
   /** Whether the sender follows a leader, and accepts test connections on its quorum port. */
   readonly answersChecks: boolean
