@@ -50,7 +50,7 @@ function byBytes(before: number, bytes: Uint8Array, start: number, end: number):
 }
 
 /**
- * Takes four words in each step. Bytes 0 and 2 of the words are summed in the lanes of `even`, and
+ * Sums four words in each step. Bytes 0 and 2 of the words are summed in the lanes of `even`, and
  * bytes 1 and 3 in those of `odd`. Multiplying such a sum by `(x << 16) | y` leaves x times its
  * lower lane plus y times its upper lane in the upper half of the product.
  */
