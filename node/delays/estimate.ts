@@ -51,8 +51,9 @@ export function diskDelayMs(reports: Reports, id: PeerId): number {
 }
 
 /**
- * Whether the member may cause the queues on its links itself, by sending or receiving a snapshot
- * or many writes. Another member in its place would do the same, so it isn't blamed for them.
+ * Whether the member's own traffic, such as a snapshot or many writes, may cause the queues on its
+ * links. Any other member in its place would have the same traffic, so the member isn't blamed for
+ * those queues.
  */
 export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
   return reports.get(id)?.hasHeavyTraffic === true

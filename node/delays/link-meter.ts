@@ -38,7 +38,7 @@ export class LinkMeter {
 
   /**
    * Takes the shortest recent round trip as the distance. The distance doesn't grow during heavy
-   * traffic, because a queue that never empties would look like a longer way.
+   * traffic, because a queue that never empties would look like a longer distance.
    */
   updateDistance(hasHeavyTraffic: boolean): void {
     const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))

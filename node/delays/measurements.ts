@@ -18,8 +18,8 @@ const REPORT_KEPT_MS = 30_000
 /** A missing election connection is opened again after this many pings. */
 const REOPEN_EVERY = 5
 /**
- * Traffic from this rate upwards can fill a thin link. TCP doesn't reach it on a link that loses
- * enough packets to be reported.
+ * Traffic at this rate or above can saturate a slow link. On a link that loses enough packets to be
+ * reported, TCP doesn't reach this rate.
  */
 const HEAVY_BYTES_PER_SECOND = 250_000
 /** Larger than any ensemble. */

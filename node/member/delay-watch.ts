@@ -53,7 +53,10 @@ interface DelayWatchOptions {
 /** What one member knows about the delays in its ensemble. */
 export interface Delays {
   readonly reports: Reports
-  /** The time of a write under each possible leader. It is infinite if it can't be estimated. */
+  /**
+   * For each possible leader, the estimated duration of a write if that member led. It is infinite
+   * if it can't be estimated.
+   */
   readonly writeMs: ReadonlyMap<PeerId, number>
   /** The problems that have lasted for a while. */
   readonly findings: readonly DelayFinding[]

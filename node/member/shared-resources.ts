@@ -172,7 +172,7 @@ export class SharedResources implements SnapshotTurn {
 
   /**
    * Whether a member may write its snapshot now. Only a minority of the voters may write snapshots
-   * at the same time.
+   * at the same time, but always at least one.
    */
   #hasTurn(link: LinkId): boolean {
     if (!this.#tickets.has(link)) return false

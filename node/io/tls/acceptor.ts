@@ -183,8 +183,9 @@ class Acceptor {
     // Check for renewed certificates at each handshake. We don't subscribe to changes, because no
     // event would tell us when the port has closed.
     if (this.#options !== options) this.#use(options)
-    // Use TLS 1.2 if weak certificates are allowed. With TLS 1.3, OpenSSL doesn't ask for SHA-1
-    // signatures, and Java sends a certificate with such a signature only if it is asked for.
+    // Use TLS 1.2 if weak certificates are allowed and the client offers it. With TLS 1.3, OpenSSL
+    // doesn't ask for SHA-1 signatures, and Java sends a certificate with such a signature only if
+    // it is asked for.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
     this.#server.emit('connection', socket)
