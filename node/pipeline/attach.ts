@@ -10,8 +10,8 @@ import { type Connection, Phase } from './connection.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * Refuses a session, which is the only way for a client to learn that its session is over
- * (client.md "Re-attaching a session").
+ * Tells a client that its session can't be attached. This is the only way for a client to learn
+ * that its session has expired (client.md "Re-attaching a session").
  */
 export function refuseSession(
   pipeline: Pipeline,
@@ -19,8 +19,8 @@ export function refuseSession(
   id: SessionId,
   reason: string,
 ): void {
-  // Don't say so if the leader may be outdated. The answer is final, and the session may have begun
-  // under a newer leader.
+  // If our leader may be outdated, close the connection instead of reporting an expiry. The client
+  // treats an expiry as final, but the session may have been created under a newer leader.
   if (pipeline.role !== 'readOnly' && pipeline.ports.ensemble?.isLeaseOverdue === true) {
     connection.close('the leader may be outdated, and does not know the session')
     return
@@ -37,7 +37,8 @@ export function attach(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // This comes first, because a learner forgets a session when its last connection closes.
+  // Close the old connection before adding the session, because a learner forgets a session when
+  // its last connection closes.
   pipeline.sessions.attached.get(id)?.close('its session was attached by another connection')
   const session = pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs)
   if (session.isClosing) connection.close('its session ended while it was being made')

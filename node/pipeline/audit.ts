@@ -25,7 +25,8 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
   const { connection } = asked
   const { body } = txn
   if (body.type === OpCode.closeSession) {
-    // No client requested these deletions one by one: the user is that of the process.
+    // No client requested these deletions, so they are recorded under the user of the server
+    // process.
     for (const znode of body.paths ?? []) {
       pipeline.audit.record({
         session: txn.clientId,
@@ -50,7 +51,8 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
   for (const part of parts) {
     const event = eventOf(part)
     if (event === undefined) continue
-    // Only the request tells whether the name was sequential.
+    // Prefer the znode type from the request, because the transaction doesn't show whether the name
+    // was sequential.
     const znodeType = wanted?.znodeType ?? event.znodeType
     pipeline.audit.record({ ...who, ...event, znodeType, result: 'success' })
   }

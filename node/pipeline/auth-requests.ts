@@ -16,8 +16,8 @@ import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
 /**
- * The limits for the number and length of a connection's ids, because every ACL check compares all
- * of them.
+ * The limits for the number and length of a connection's ids. They are needed because every ACL
+ * check compares all ids.
  */
 export const AUTH_IDS_MAX: number = 100
 const AUTH_ID_CHARACTERS_MAX = 1000
@@ -37,8 +37,8 @@ export function missingAuth(pipeline: Pipeline, connection: Connection): string 
 }
 
 /**
- * Closes the connections of removed users, because an id lasts as long as its connection. The
- * sessions survive, and their clients must log in again.
+ * Closes the connections of SASL users that were removed. Otherwise they would keep their identity
+ * for as long as they stay connected. The sessions survive, and their clients must log in again.
  */
 export function closeRemovedUsers(pipeline: Pipeline, isKnown: (user: string) => boolean): void {
   pipeline.turn(() => {
@@ -84,8 +84,8 @@ export function handleAuth(
     case 'failed':
       pipeline.stats.authFailedCount++
       pipeline.ports.log.warn('authentication failed', {
-        // Shorten the text, which comes from an unauthenticated client and may be as long as a
-        // request.
+        // Shorten the scheme name, which comes from an unauthenticated client and may be as long as
+        // a whole request.
         scheme: scheme?.slice(0, 100),
         client: connection.client,
       })
@@ -136,7 +136,7 @@ export function handleSasl(
   }
   const { sasl } = pipeline.schemes
   if (sasl === undefined) {
-    // Clients continue without a SASL identity.
+    // SASL isn't configured, so let the client continue without a SASL identity.
     sendToken(pipeline, connection, xid, ErrorCode.ok, null)
     return true
   }
@@ -150,7 +150,7 @@ export function handleSasl(
 /**
  * Spreads expensive logins over time. A thousand of them in one round of the event loop would delay
  * all other sessions. So `answer` may run in a later round, and the connection waits until then.
- * Returns whether it continues now.
+ * Returns whether the connection can take its next request right away.
  */
 function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boolean): boolean {
   let continues = false
@@ -195,7 +195,7 @@ function answerToken(
   return true
 }
 
-/** Returns whether the connection continues in spite of the failure. */
+/** Handles a failed SASL login, and returns whether the connection may continue anyway. */
 function refuseSasl(
   pipeline: Pipeline,
   connection: Connection,

@@ -32,8 +32,8 @@ import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 const entryReader = new Reader(undefined, ANY_FIELD, true)
 
 /**
- * Applies the transactions of a standalone server up to `upTo`, which are committed because they
- * are durable.
+ * Applies the transactions of a standalone server up to `upTo`. Without other members, a
+ * transaction is committed as soon as it is durable.
  */
 export function deliver(pipeline: Pipeline, upTo: Zxid): void {
   const { proposed } = pipeline
@@ -45,8 +45,9 @@ export function deliver(pipeline: Pipeline, upTo: Zxid): void {
 }
 
 /**
- * Applies a transaction that the ensemble has committed, and replies if a client here asked for
- * it. Between two roles, a transaction that is not committed yet is applied as well.
+ * Applies a transaction that the ensemble has committed, and replies if a client here asked for it.
+ * While the member is between two roles, this is also called for transactions that aren't committed
+ * yet (`isCommitted`).
  */
 export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
   // A re-elected leader may still have to deliver proposals of its former epoch.
@@ -79,7 +80,8 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   if (pipeline.audit.isEnabled && connection !== undefined) auditCommit(pipeline, request, txn)
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
-  // Consensus keeps the request for learners, and counts only its bytes.
+  // Free what is no longer needed. The consensus code keeps this request for learners, but its
+  // memory limit counts only the log entry.
   request.frame = undefined
   if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
@@ -97,8 +99,8 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   apply(pipeline, txn, asked !== undefined, false)
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
-  // Hold back further writes only if the leader's disk is full. If memory is the cause, the leader
-  // still accepts other writes.
+  // After the leader has refused a write, hold back further writes only if the cause is its full
+  // disk. If memory is the cause, the leader still accepts other writes.
   const isSmall = found !== undefined && found.request.heavy === undefined
   if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
@@ -113,9 +115,10 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
 }
 
 /**
- * Handles a session that sent a sync and then a write, if the write is committed before the sync is
- * confirmed. A quorum has then followed the leader since the sync arrived, which is all that the
- * sync waits for. So the sync and the reads behind it are answered first, before the tree changes.
+ * Handles a session that sent a sync and then a write, when the write is committed before the sync
+ * is confirmed. The commit proves that a quorum has followed the leader since the sync arrived,
+ * which is all that the sync waits for. So the sync and the reads behind it are answered first,
+ * before the tree changes.
  */
 function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: Waiting): void {
   for (let next = connection.waiting.peek(); next !== request; next = connection.waiting.peek()) {
@@ -130,10 +133,11 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
   const { body, zxid } = txn
   const isFailed = failureOf(body) !== undefined
   scratch.clear()
-  // Results are written during the apply: each Stat shows the znode right after its part.
+  // The results are written while the transaction is applied, so that each Stat in a multi shows
+  // the znode right after its own operation.
   const err = database.apply(txn, answers ? resultWriter(pipeline, body, isFailed) : undefined)
-  // A fuzzy snapshot may already contain a transaction of another member, which is then skipped.
-  // This member's own checks leave no such case.
+  // A transaction from another member may fail to apply, because a fuzzy snapshot already contains
+  // it. This member's own transactions were checked against its tree, so they must always apply.
   if (isOwn && err !== ErrorCode.ok) {
     failInvariant('what was checked before its proposal can be applied', { zxid, err })
   }
@@ -141,7 +145,8 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
   // While a member is being synchronised, its tree may be ahead of the delivered transactions.
   if (isOwn || pipeline.isServing) pipeline.digests.after(zxid, database.tree)
   if (isOwn) pipeline.metrics.commit_count.value++
-  // The leader's clock set `timeMs`, so on other members this includes the difference of clocks.
+  // `timeMs` comes from the leader's clock, so on other members this latency includes the clock
+  // skew.
   pipeline.metrics.propagation_latency.observe(pipeline.time.wallMs() - txn.timeMs)
 }
 
@@ -187,7 +192,7 @@ function answer(
   if (connection.waiting.shift() !== request) {
     failInvariant('replies leave in the order of the requests')
   }
-  // Its own writes are counted until they are delivered.
+  // A write that this member prepared itself was already marked as answered in `commitOwn`.
   if (request.waits === 'forwarded') pipeline.limits.answered(request)
   const latencyMs = pipeline.time.nowMs - request.receivedAtMs
   observeLatency(pipeline, connection, pipeline.metrics.updatelatency, latencyMs, txn.zxid)
@@ -197,7 +202,8 @@ function answer(
     return
   }
   if (failureOf(txn.body)?.err === ErrorCode.sessionMoved) {
-    // This error is never sent: the session continues at another member (client.md "Error codes").
+    // The client never gets this error. Its session has moved to another member, so the old
+    // connection is just closed (client.md "Error codes").
     connection.close('its session has moved to another member')
     return
   }
@@ -218,9 +224,9 @@ function answer(
 }
 
 /**
- * Answers the requests behind a write, up to the next write. Stops early if the client does not
- * read its replies, if there is no room for a large reply, or if other clients come first.
- * `isItsTurn`: the first request does not wait for other clients.
+ * Answers the requests that waited behind a write, up to the next write. Stops early if the client
+ * does not read its replies, if there is no room for a large reply, or if other clients come first.
+ * With `isItsTurn`, the first request is served without waiting for other clients.
  */
 export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTurn = false): void {
   const { limits } = pipeline
@@ -265,11 +271,13 @@ function isLong(request: Waiting): boolean {
 }
 
 /**
- * Whether none of the connection's remaining requests is a write. Only then can they wait for a
- * later turn: a write may be applied before that, and replies leave in order.
+ * Whether none of the connection's remaining requests is a write. Only then may they be put off to
+ * a later turn. Otherwise the write could be applied in the meantime, and its reply would have to
+ * overtake theirs.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
-  // These writes join the others later: `SessionCloser` may put a closeSession off.
+  // In these two cases, a write may be added to `waiting` later: a throttled request, or a
+  // closeSession that `SessionCloser` has put off.
   if (limits.throttled.has(connection) || connection.session?.isClosing === true) return false
   const { waiting } = connection
   for (let i = 0; i < waiting.length; i++) {

@@ -1,6 +1,7 @@
 /**
  * Confines a SASL user to its subtrees (sasl.md "Subtrees"), even if the ACL of another znode
- * grants access. The request alone decides, so a member refuses it without asking the leader.
+ * grants access. The check needs only the request, so a member can refuse it without asking the
+ * leader.
  */
 
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -13,7 +14,10 @@ import { deleteZnode } from './ops/delete.ts'
 import { setData } from './ops/set-data.ts'
 import type { Pipeline } from './pipeline.ts'
 
-/** Quotas count neither the path nor the ACL of a znode, so these have a limit of their own. */
+/**
+ * The size limit for the path and ACL in a confined user's request. Quotas count neither of them,
+ * so they need a limit of their own.
+ */
 const PATH_AND_ACL_MAX_BYTES = 4096
 
 /** The error that refuses the request, or `ok`. The reader's position does not change. */
@@ -31,7 +35,8 @@ export function checkConfinement(subtrees: Subtrees, reader: Reader, type: numbe
 
 function isAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
   switch (type) {
-    // These concern only the session. setWatches skips single paths itself.
+    // These requests concern only the session, so they are always allowed. setWatches itself skips
+    // the paths that are outside the subtrees.
     case OpCode.ping:
     case OpCode.closeSession:
     case OpCode.sync:
@@ -69,7 +74,10 @@ function areAllAllowed(subtrees: Subtrees, reader: Reader): boolean {
   }
 }
 
-/** Reads the whole record of an operation that a multi may contain. It refuses all others. */
+/**
+ * Checks an operation that a multi may contain, and reads its whole record. Any other operation is
+ * refused.
+ */
 function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
   switch (type) {
     case OpCode.create:
@@ -80,8 +88,8 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
       const { znode, flags } = create.read(reader, type)
       if (reader.position - position - znode.dataLength > PATH_AND_ACL_MAX_BYTES) return false
       const path = znode.pathOrNull ?? ''
-      // Check the parent of a sequential znode, because the appended number would turn the top of a
-      // subtree into its sibling.
+      // For a sequential znode, check the parent. If the path is the top of a subtree, the appended
+      // number would make it a sibling of that subtree, outside of it.
       return mayChange(subtrees, isSequentialMode(flags) ? parentOf(path) : path)
     }
     case OpCode.delete:
@@ -101,15 +109,16 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
 }
 
 /**
- * Applies changed subtrees to the open connections. A connection that has lost a subtree may still
- * have watches there.
+ * Applies changed subtrees to the open connections. A connection that has lost a subtree is closed,
+ * because it may still have watches there.
  */
 export function updateConfinements(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       const user = connection.ids.find(({ scheme }) => scheme === 'sasl')?.id
       const { sasl } = pipeline.schemes
-      // A removed user may stay connected, and must not gain access by being removed.
+      // Leave a removed user's subtrees as they are. The user may stay connected, and must not
+      // become unconfined by being removed.
       if (user === undefined || sasl?.hasUser(user) !== true) continue
       const [before = ['/'], now] = [connection.subtrees, sasl.subtreesOf(user)]
       if (now === undefined || before.every(top => mayChange(now, top))) connection.subtrees = now

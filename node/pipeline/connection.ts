@@ -31,27 +31,28 @@ export interface Transport {
   /** Sends bytes[0, length). Returns true if the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
   /**
-   * Sends the parts in one write without copying them, and returns as `send` does. It is only
-   * called while nothing is queued. If it returns false, `Pipeline.drained` follows. A transport
-   * that has to copy anyway, as for TLS, leaves it out.
+   * Sends the parts in one write without copying them. The result means the same as that of `send`.
+   * It is only called while nothing is queued. If it returns false, the transport's owner calls
+   * `Pipeline.drained` once the parts have been sent. A transport that has to copy anyway, such as
+   * TLS, doesn't implement this method.
    */
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   /**
    * The bytes that the operating system hasn't accepted yet. If they reach `SMALL_OUTPUT_BYTES`,
-   * the transport's owner calls `Pipeline.drained` when they have left.
+   * the transport's owner calls `Pipeline.drained` once they have been sent.
    */
   queuedBytes(): number
-  /** Bytes that it has received while it was paused. */
+  /** The number of bytes that the transport has received while it was paused. */
   unreadBytes?(): number
   pause(): void
   resume(): void
-  /** Closes once everything sent has left. */
+  /** Closes the connection once all pending output has been sent. */
   end(): void
   /** Closes immediately. */
   destroy(): void
   /** Like `destroy`, but sends a TCP reset if there is a socket. */
   reset?(): void
-  /** If true, the transport's owner calls `MemoryBudget.forget` once it has closed. */
+  /** If true, the transport's owner calls `MemoryBudget.forget` once the socket has closed. */
   readonly reportsClose?: boolean
 }
 
@@ -70,7 +71,7 @@ export interface Listener {
   readonly isReadOnly?: boolean
 }
 
-/** The tables that a watch is in. */
+/** The watch tables that a watch is added to. */
 export type WantedWatch = 'data' | 'child' | 'both'
 
 /** What connections need from the pipeline. */
@@ -100,7 +101,10 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   closed(connection: Connection, reason: string, isRefused: boolean): void
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
-  /** The connection may be able to continue. It is served at once, or in its turn. */
+  /**
+   * Called when the connection may be able to continue. It is then served at once, or queued for a
+   * turn.
+   */
   wake(connection: Connection): void
   /** Restarts the timeout of the session. */
   touch(connection: Connection, session: Session): void
@@ -109,11 +113,17 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
 }
 
-/** When this much of a client waits for its turn, the member stops reading from its socket. */
+/**
+ * When this many bytes from a client are waiting for the connection's turn, the member stops
+ * reading from its socket.
+ */
 export const QUEUED_MAX_BYTES: number = 32 << 10
 /** The memory of a chunk besides its bytes. */
 const CHUNK_BYTES = 256
-/** Notifications above this size are sent before the turn ends. */
+/**
+ * When a connection's pending notifications exceed this size, they are sent without waiting for the
+ * end of the turn.
+ */
 const EVENTS_LEAVE_BYTES = 64 << 10
 
 /** The memory of a connection and its socket, in the process and in the kernel. */
@@ -164,27 +174,42 @@ export class Connection implements Watcher, FrameHandler, Holder {
   hasReadOnlyByte = false
   /** When the client was last heard from, by the monotonic clock. */
   heardAtMs: number
-  /** When its last bytes arrived; they may have waited while other clients were served. */
+  /**
+   * When the client's last bytes arrived. That can be earlier than `heardAtMs`, because they may
+   * have waited while other clients were served.
+   */
   cameAtMs: number
   /** When this connection last restarted its session's timeout, by the monotonic clock. */
   touchedAtMs = 0
-  /** Set while a learner must not send before its leader has confirmed the session. */
+  /**
+   * Set while a learner must hold back output until its leader has confirmed that the session is
+   * alive (`SendGate`).
+   */
   doubt: { isAsked: boolean } | undefined = undefined
   readonly output: Output<Connection>
   /** Whether `drop` has been called. */
   isDropped = false
-  /** The reason why its socket is gone, if it still waits for a last turn. */
+  /**
+   * Why the socket was lost. It is set while the connection waits for one last turn, to execute the
+   * requests that arrived before.
+   */
   brokenBy: string | undefined = undefined
   readonly usage: Usage = new Usage()
-  /** The weight of its heavy requests in flight (`Limits.weigh`). */
+  /** The total weight of this connection's heavy requests in flight (`Limits.weigh`). */
   weight = 0
   /** A set of `Pause` bits. */
   #pauses = 0
   #isSocketPaused = false
-  /** Bytes that wait for the connection's turn, and their memory. They follow those in the cutter. */
+  /**
+   * Received chunks that wait for the connection's turn. `#chunkBytes` is their memory. They come
+   * after the bytes in `#cutter`.
+   */
   #chunks: Uint8Array[] | undefined = undefined
   #chunkBytes = 0
-  /** Further received bytes, which follow the chunks. Undefined while there are none. */
+  /**
+   * Bytes that were received while the connection was held back. They come after `#chunks`.
+   * Undefined while there are none.
+   */
   #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
   #framesBytes = 0
@@ -222,7 +247,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.phase < Phase.ending
   }
 
-  /** Received bytes that wait until frames are taken again. */
+  /** The number of received bytes that are waiting until the connection takes requests again. */
   get unreadBytes(): number {
     return this.#cutter.waitingBytes + this.#chunkBytes + (this.#readAhead?.bytes ?? 0)
   }
@@ -234,8 +259,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Takes bytes from the socket, which may be kept without a copy. A ConnectRequest, a four-letter
-   * word and the first parts of a long request never wait for a turn.
+   * Takes bytes from the socket. `chunk` may be kept without being copied. A ConnectRequest, a
+   * four-letter word and the first parts of a long request never wait for a turn.
    */
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
@@ -284,7 +309,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
     const cutter = this.#cutter
     cutter.resume()
     while (this.#chunks !== undefined && !cutter.isPaused) this.#takeChunk(this.#chunks)
-    // What remains came later. Otherwise the latency of a flood would grow without end.
+    // The remaining chunks arrived later than those just taken, so move their arrival time forward.
+    // Otherwise the measured latency of a client that sends continuously would grow without end.
     if (this.#chunks !== undefined) this.cameAtMs = Math.max(this.cameAtMs, this.heardAtMs)
     while (this.#readAhead !== undefined && !cutter.isPaused) {
       const chunk = this.#readAhead.take()
@@ -310,7 +336,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /**
    * Called when the client has closed its side. The connection ends once all frames that arrived
-   * before are taken. That needs a turn, because thousands of clients may leave together.
+   * before have been taken. On a busy member, closing waits for a turn, because thousands of
+   * clients may leave at the same time.
    */
   hangUp(): void {
     this.#isHungUp = true
@@ -321,7 +348,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#isHungUp
   }
 
-  /** Stops taking requests for a reason. Pausing twice for the same reason is harmless. */
+  /** Stops taking requests, for the given reason. Pausing twice for the same reason is harmless. */
   pause(reason: Pause): void {
     this.#pauses |= reason
     this.adjustReading()
@@ -339,7 +366,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.adjustReading()
   }
 
-  /** As `resume`, for a caller that continues with `takeFrames` and `adjustReading`. */
+  /** Like `resume`, but the caller must then call `takeFrames` and `adjustReading` itself. */
   clearPause(reason: Pause): void {
     this.#pauses &= ~reason
   }
@@ -352,7 +379,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.isPausedFor(Pause.turn)
   }
 
-  /** Returns true if its further work has to wait for its next turn, which it then gets. */
+  /**
+   * Queues the connection for a later turn if the member is busy. Returns true if the connection
+   * now has to wait for that turn.
+   */
   yieldIfBusy(): boolean {
     if (!this.isQueued && this.isOpen && !this.#owner.queue.hasTime()) this.awaitTurn()
     return this.isQueued
@@ -370,8 +400,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Pauses or resumes the socket. It is paused while the connection is, unless the member has to
-   * read ahead.
+   * Pauses or resumes the socket. The socket is paused whenever the connection is, unless the
+   * member has to read ahead (`read-ahead.ts`).
    */
   adjustReading(): void {
     const isFull = this.isQueued && this.unreadBytes >= QUEUED_MAX_BYTES
@@ -383,8 +413,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Whether to read ahead. That only begins when the socket's output is full, because other pauses
-   * end without the client's help.
+   * Whether to keep reading from the socket although the connection is paused. Reading ahead begins
+   * only when the socket's output is full, because all other pauses end without the client having
+   * to read anything.
    */
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
@@ -503,7 +534,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.output.withholdsReply
   }
 
-  /** Offers withheld output again at the end of the turn, because the gate may have opened. */
+  /**
+   * Tries again to send withheld output at the end of the turn, because the `SendGate` may have
+   * opened.
+   */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()
   }
@@ -550,7 +584,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   drop(): void {
     this.isDropped = true
     this.output.close()
-    // After an orderly close the kernel would keep what it has not sent.
+    // Reset the socket, because after an orderly close the kernel would keep the unsent data in
+    // memory.
     this.transport.reset?.()
     this.transport.destroy()
   }
@@ -571,8 +606,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Like `close`, for a client that must learn of it now. An orderly close would wait behind data
-   * whose acknowledgements are lost.
+   * Like `close`, but sends a TCP reset, for a client that must notice the close at once. An
+   * orderly close would be queued behind earlier data, and never arrive if the acknowledgements for
+   * that data are being lost.
    */
   reset(reason: string): void {
     if (this.isOpen) this.transport.reset?.()

@@ -1,7 +1,7 @@
 /**
- * Disconnects clients so that no client loses a request. The protocol cannot tell a client to use
- * another member, so the moment matters: a connection ends when it awaits no reply and its client
- * is least likely to be sending a request.
+ * Disconnects clients so that no client loses a request. The protocol has no way to tell a client
+ * to use another member, so the timing matters. A connection is closed when it isn't waiting for a
+ * reply, and its client is least likely to be sending a request.
  */
 import { type Connection, Phase } from './connection.ts'
 import { Pause } from './pause.ts'
@@ -10,23 +10,23 @@ import type { Pipeline } from './pipeline.ts'
 /** A client that was silent for this long is unlikely to send a request right now. */
 export const DRAIN_IDLE_MS = 100
 /**
- * A client that pauses this long after a reply is disconnected with its next reply: its next
- * request is not due yet.
+ * If a client usually pauses at least this long after a reply, it is disconnected right after its
+ * next reply, before it sends another request.
  */
 export const DRAIN_PAUSE_MS = 10
 /**
- * How long the member waits for such a moment. After that, a client that always sends its next
- * request at once is disconnected with a reply. Its library may notice the end of the connection
- * before it sends that request.
+ * How long the member waits for a client to pause between requests. After that, a client that
+ * always sends its next request at once is disconnected right after a reply. Its library may notice
+ * the end of the connection before it sends that request.
  */
 export const DRAIN_PAUSE_WAIT_MS = 1000
 /**
- * A member closes the first DRAIN_BURST idle connections at once and the others over this
- * time, so that their clients do not all reconnect to the other members at the same moment.
+ * A member closes the first DRAIN_BURST idle connections at once, and spreads the others over this
+ * time. That way, the clients do not all reconnect to the other members at the same moment.
  */
 export const DRAIN_SPREAD_MS = 1000
 export const DRAIN_BURST = 100
-/** How long the member reads from clients that always have requests in flight. */
+/** How long the member keeps reading from clients that always have requests in flight. */
 export const DRAIN_READING_MS = 2000
 /** How long the member waits for outstanding replies. */
 export const DRAIN_MAX_MS = 4000
@@ -67,11 +67,11 @@ export class Drain {
 
 /** Ends each of the given connections at a moment when it awaits no reply. */
 export class IdleCloser {
-  /** Asked before each close, which it can veto. */
+  /** Called before a connection is closed. If it returns false, the connection stays open. */
   mayClose: (connection: Connection) => boolean = () => true
   readonly #pipeline: Pipeline
   readonly #connections: ReadonlySet<Connection>
-  /** When each connection got its last reply since the start. */
+  /** When each connection got its last reply since this closer was created. */
   readonly #answeredMs = new Map<Connection, number>()
   readonly #startedMs: number
   readonly #reason: string
@@ -103,8 +103,8 @@ export class IdleCloser {
 
   /**
    * Closes the idle connections. Call it repeatedly, right after the sockets were read: a client
-   * that seems idle may already have sent a request. A client is idle after `idleMs` of silence, or
-   * `afterReplyMs` if it has had a reply since the start.
+   * that seems idle may already have sent a request. A client counts as idle after `idleMs` of
+   * silence. If it has had a reply since this closer was created, `afterReplyMs` applies instead.
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
     const maxClosed = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
@@ -139,7 +139,8 @@ export class IdleCloser {
     if (!this.#hasNothingPending(connection)) return false
     if (!this.#isReading) return true
     const { heardAtMs, stats, transport, unreadBytes } = connection
-    // Wait for the rest of a request that has begun to arrive, and for one that awaits its turn.
+    // The client isn't idle if part of a request has arrived, or if a request is waiting for its
+    // turn.
     if (unreadBytes + (transport.unreadBytes?.() ?? 0) > 0) return false
     return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }
@@ -156,7 +157,8 @@ export class IdleCloser {
   #onFlushed(connection: Connection): void {
     if (!this.#connections.has(connection) || !this.mayClose(connection)) return
     const nowMs = this.#pipeline.time.nowMs
-    // Events and pings do not show when the client will send its next request.
+    // Continue only after a real reply, because events and pings say nothing about when the client
+    // will send its next request.
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return
     const { heardAtMs } = connection
     const thinkTimeMs = heardAtMs - (this.#answeredMs.get(connection) ?? nowMs)

@@ -1,7 +1,8 @@
 /**
- * enableEagerACLCheck: in an ensemble, the member that receives a write first checks the ACL in its
- * own, committed state. Missing znodes, bad paths and unreadable writes are left to the leader. The
- * refusal is sent in request order; Apache's may overtake earlier replies.
+ * Implements enableEagerACLCheck. In an ensemble, the member that receives a write checks the ACL
+ * against its own committed state before the write goes to the leader. Missing znodes, bad paths
+ * and unreadable writes are left to the leader. A refusal is sent in request order, whereas
+ * Apache's may overtake earlier replies.
  */
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'

@@ -12,7 +12,7 @@ import { proposeCloseSession } from './prepare.ts'
 import { Reaper } from './reaper.ts'
 import { SessionCloser } from './session-closer.ts'
 
-/** While a session is about to expire, it is checked this often within the margin. */
+/** While a session is about to expire, it is checked this many times per `expiryMarginMs`. */
 const CHECKS_PER_MARGIN = 4
 
 /** Regular work while a role lasts: expiring sessions and reaping containers. */
@@ -20,7 +20,7 @@ export class RoleTasks {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
   #expiry: Alarm | undefined = undefined
-  /** Counts the roles: unfinished work of one role must not run in the next. */
+  /** Increases with each role, so that a pending check from one role doesn't run in the next. */
   #generation = 0
   #reaper: Reaper | undefined = undefined
   #closer: SessionCloser | undefined = undefined
@@ -50,8 +50,9 @@ export class RoleTasks {
       if (generation === this.#generation) expireAfter(expireSessions(this.#pipeline))
     }
     // After a pause of the whole process, sessions look silent although their clients have sent
-    // data long ago: read what the sockets hold first. Learners report their sessions when they are
-    // pinged, twice a tick.
+    // data meanwhile. So read the sockets before expiring any session. A leader waits a whole tick
+    // after such a pause, because learners report their sessions only when they are pinged, twice a
+    // tick.
     const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
       if (isLate) whereabouts.onStall()
@@ -87,7 +88,8 @@ export function adoptSessions(pipeline: Pipeline): void {
   const tracker = pipeline.sessions.global
   const nowMs = ports.clock.monotonicMs()
   for (const [id, timeoutMs] of database.sessions) {
-    // A session whose client stayed connected is known, with the time-out of that connection.
+    // If a client stayed connected, its session is already tracked, and keeps the timeout of that
+    // connection.
     if (timeoutMs === ENDING_TIMEOUT_MS) tracker.add(id, timeoutMs, nowMs).isClosing = true
     else (tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true
   }
@@ -98,8 +100,8 @@ export function adoptSessions(pipeline: Pipeline): void {
       hasTtl = true
       continue
     }
-    // This owner has no session, so no client will ever close it (disk.md "Fuzzy snapshots and
-    // replay").
+    // The owner of these ephemeral znodes has no session, so no client will ever close it. Close it
+    // here (disk.md "Fuzzy snapshots and replay").
     pipeline.turn(() => {
       proposeCloseSession(pipeline, owner as SessionId)
     })

@@ -2,62 +2,86 @@
  * Decides whose work runs next on a busy member (docs/internals/pipeline.md "Sharing the thread").
  *
  * Connections with work wait in one queue, and each gets a short turn. Half of the time goes to the
- * connection that has waited longest, which bounds every wait. The other half goes to the one that
- * has used the least time lately, so a client that asks for little hardly notices the others.
+ * connection that has waited longest, so that no connection waits forever. The other half goes to
+ * the one that has used the least time lately, so a client that asks for little hardly notices the
+ * others.
  *
- * libuv accepts one connection per port and round, and every step of a handshake needs a further
- * round. So clients are served in slices, with breaks in which the member accepts connections.
+ * libuv accepts only one connection per port in each round of the event loop, and every step of a
+ * handshake needs another round. So clients are served in slices, with breaks in which the member
+ * accepts connections.
  */
 import type { EventLoop } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
 
-/** Long enough that the cost of a round, and of its write to the log, hardly matters. */
+/**
+ * The length of a slice. It is long enough that the cost of a round of the event loop, and of its
+ * write to the transaction log, hardly matters.
+ */
 export const SLICE_MS = 5
 /**
- * The shortest turn. Waiting connections share a slice, but shorter turns would mostly pay for
- * system calls.
+ * The shortest turn. The waiting connections share a slice, but shorter turns would spend most of
+ * their time on system calls.
  */
 export const TURN_MIN_MS = 0.25
 /**
- * While connections wait, connected clients keep a quarter of the time. They are only slowed down,
- * whereas a client in the backlog may lose its session, and a probe behind it may time out.
+ * The length of a slice relative to the preceding break. While new connections are waiting to be
+ * accepted, connected clients still get a quarter of the time. New connections get more, because
+ * connected clients are only slowed down, whereas a client in the listen backlog may lose its
+ * session, and a probe behind it may time out.
  */
 const SLICE_PER_BREAK: number = 1 / 3
-/** A slice makes up for a long break, but new connections wait no longer than this for it. */
+/**
+ * The longest slice. A long break is followed by a long slice, but new connections shouldn't wait
+ * longer than this.
+ */
 const SLICE_MAX_MS = 500
-/** The break between two slices ends when no connection waits, or at one of these limits. */
+/**
+ * The break between two slices ends when no new connection is waiting, or at one of these limits.
+ */
 const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
-/** If its first round was long, a break lasts longer, or few connections would be accepted. */
+/**
+ * A break lasts at least this share of the time of its first round. Otherwise a long first round
+ * would leave time to accept only a few connections.
+ */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
-/** Clients may use this much of a break, so that a reconnect storm doesn't hold them up. */
+/**
+ * Connected clients may use this much time in each break, so that a reconnect storm doesn't hold
+ * them up.
+ */
 const SERVED_PER_BREAK_MS = 1
 
 /**
- * A connection's usage fades to about a third within this time. If it were remembered for longer,
- * clients that have just begun to flood would overtake one that has asked for little all along.
+ * The time that a connection has used fades to about a third within this period. If usage were
+ * remembered for longer, clients that have only just begun to flood the member would rank ahead of
+ * one that has always asked for little.
  */
 const FADE_MS = 200
-/** System calls are charged at a flat rate, because the kernel may run the receiver within them. */
+/**
+ * The flat charge for the system calls of a turn. They aren't timed, because the kernel may run the
+ * receiving process within them.
+ */
 const SYSTEM_CALLS_MS = 0.05
 /**
- * A turn is charged no more than its bytes can explain. The rest was a garbage collection or a
- * pause of the process, which must not cost a client its rank.
+ * The most time that a turn is charged for each byte that it has handled. Any time beyond that was
+ * a garbage collection or a pause of the process, which must not lower the client's rank.
  */
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /**
- * The time that is charged in advance for each byte of waiting requests. Without it, a flood would
- * begin with the best rank.
+ * The time that is charged in advance for each byte of waiting requests. Without it, a client that
+ * starts to flood the member would begin with the best rank.
  */
 const MS_PER_WAITING_BYTE = 0.00003
 /**
- * The time that a connection of rank 0 has used at most. The limit doubles with each further rank.
+ * A connection has rank 0, the best, if it has recently used less than this time. The limit doubles
+ * with each further rank.
  */
 const FIRST_RANK_MS = 0.032
 const CROWD_RANK = 10
 /**
  * After a widespread notification or a reconnect storm, thousands of clients ask for little at the
- * same time. So a connection has the last rank for this many turns after either event.
+ * same time. So after either event, a connection gets the worst rank, `CROWD_RANK`, for this many
+ * turns.
  */
 const CROWD_TURNS = 2
 
@@ -66,7 +90,7 @@ export class Usage {
   usedMs = 0
   usedAtMs = 0
   crowdTurns: number = CROWD_TURNS
-  /** Its place in the order of arrival. */
+  /** The connection's position in the order in which connections joined the queue. */
   place = 0
 
   joinCrowd(): void {
@@ -80,7 +104,7 @@ export class Usage {
 
 interface Client {
   readonly usage: Usage
-  /** The size of all its requests that were executed, and of all its output. */
+  /** The total size of the client's executed requests and of its output. */
   readonly handledBytes: number
 }
 
@@ -100,16 +124,19 @@ export class FairQueue<T extends Client> {
   readonly #ranks = Array.from({ length: CROWD_RANK + 1 }, () => new Ring<T>())
   #length = 0
   #nextPlace = 0
-  /** The time of turns that overtook, less that of the other turns. */
+  /**
+   * The time spent on turns that were taken out of arrival order, minus the time spent on turns in
+   * order.
+   */
   #overtakingMs = 0
-  /** The client that has the thread, and since when. */
+  /** The client that is being served now, and when its turn began. */
   #running: T | undefined = undefined
   #beganMs = 0
   #beganBytes = 0
   #turnEndMs = 0
-  /** When the first input of this round arrived. */
+  /** When the first input of this round of the event loop was read. */
   #readFromMs: number | undefined = undefined
-  /** Unless idle, `#endRound` is scheduled. */
+  /** In every state except `idle`, `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
   #breakBeganCpuMs = 0
@@ -138,14 +165,20 @@ export class FairQueue<T extends Client> {
     return nowMs < this.#turnEndMs || (this.#length === 0 && nowMs < this.#sliceEndMs)
   }
 
-  /** Starts charging a client whose input has arrived. Returns `hasTime`. `end` must follow. */
+  /**
+   * Starts charging a client whose input has arrived. Returns `hasTime`. The caller must call `end`
+   * afterwards.
+   */
   begin(client: T): boolean {
     this.#run(client, this.#loop.monotonicMs())
     this.#readFromMs ??= this.#beganMs
     return this.hasTime(this.#beganMs)
   }
 
-  /** After `begin`: how long that input has waited in its socket while others were read. */
+  /**
+   * How long the client's input has waited in its socket while other sockets were read. It is valid
+   * after `begin`.
+   */
   get unreadMs(): number {
     return this.#beganMs - this.#readFromMs!
   }
@@ -265,7 +298,8 @@ export class FairQueue<T extends Client> {
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
     const cpuMs = this.#loop.cpuMs()
-    // The first round handles all that has arrived during the slice, and could use up the break.
+    // Start the limits only after the first round of the break. That round handles everything that
+    // arrived during the slice, and could use up the whole break.
     if (this.#breakRounds++ === 0) {
       this.#breakEndMs = nowMs + BREAK_MAX_MS
       const firstRoundMs = cpuMs - this.#breakBeganCpuMs

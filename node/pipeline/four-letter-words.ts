@@ -55,9 +55,11 @@ function argumentOf(bytes: Uint8Array): bigint | undefined {
   return new DataView(bytes.buffer, bytes.byteOffset).getBigInt64(WORD_BYTES)
 }
 
-/** Text is encoded in parts, so that its buffers stay small enough to be used again. */
+/**
+ * An answer is encoded in parts of this length, so that its buffers stay small enough to be reused.
+ */
 const PART_LENGTH: number = 16 << 10
-/** Pause before a slow reader is checked again. */
+/** How long to wait before checking again whether a slow client has read its answer. */
 const SLOW_READER_MS = 20
 
 /** Sends an answer in slices, then ends the connection. Nothing more is read from it. */

@@ -23,14 +23,16 @@ export function handleConnect(pipeline: Pipeline, connection: Connection, reader
     return false
   }
   if (pipeline.awaitingElection === undefined) return connect(pipeline, connection, request)
-  // The socket is not paused, so that the member notices if the client gives up.
+  // An election is running, so the request waits. The socket is not paused, so that the member
+  // notices if the client gives up.
   const passwd = request.passwd && Uint8Array.from(request.passwd)
   pipeline.awaitingElection.set(connection, { ...request, passwd })
   return false
 }
 
 /**
- * Makes ConnectRequests wait from now on, because a refused client would back off for much longer.
+ * Makes ConnectRequests wait for the election from now on. Refusing them would be slower, because a
+ * refused client backs off for much longer.
  */
 export function holdConnects(pipeline: Pipeline): void {
   pipeline.awaitingElection ??= new Map()
@@ -43,7 +45,8 @@ export function releaseConnects(pipeline: Pipeline): void {
   pipeline.awaitingElection = undefined
   pipeline.turn(() => {
     for (const [connection, request] of waiting) {
-      // The client may have moved to another member, and its session must stay there.
+      // Don't attach a client that has given up. It may have moved to another member, and its
+      // session must stay there.
       if (connection.isHungUp) connection.close('the client closed its side')
       if (connection.isOpen && connect(pipeline, connection, request)) pipeline.wake(connection)
     }
@@ -72,7 +75,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
   const timeoutMs = negotiate(pipeline, request.timeOut)
   if (request.sessionId === 0n) {
     const { limits } = pipeline
-    // Re-attaching to a session does not wait.
+    // Only a new session is throttled. Re-attaching to an existing one never waits.
     if (limits.mustQueue()) {
       limits.throttle(connection, { timeoutMs, receivedAtMs: connection.heardAtMs })
     } else beginSession(pipeline, connection, timeoutMs)
@@ -80,8 +83,8 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
   }
   const id = sessionId(request.sessionId)
   if (request.passwd === null || !isPasswordOf(id, request.passwd)) {
-    // Refuse this before closing the owner's connection: a wrong password must not disconnect the
-    // owner.
+    // Check the password before the session's current connection is closed, so that a wrong
+    // password can't disconnect the real client.
     refuseSession(pipeline, connection, id, 'wrong password')
     return false
   }
@@ -94,8 +97,9 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
 
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
   const { client, sessions } = pipeline.config
-  // Clients authenticate once they have a session. The session stays local until they have, so a
-  // client that does not authenticate causes no transaction.
+  // If TLS is required, a plaintext client must authenticate as the super user, which it can do
+  // only once it has a session. The session stays local until then, so that a client that never
+  // authenticates causes no transaction.
   const isOnTrial =
     client.tlsRequired && !connection.listener.secure && pipeline.role !== 'readOnly'
   if (sessions.localEnabled || isOnTrial) openLocalSession(pipeline, connection, timeoutMs)
@@ -117,7 +121,8 @@ function refusalOf(
     return 'not serving'
   }
   if (pipeline.role === 'readOnly' && request.readOnly !== true) return 'read-only mode'
-  // A client that knows the session id could take the session from a client that uses TLS.
+  // Don't let a plaintext connection resume a session, because anyone who knows the session id
+  // could take the session from a client that uses TLS.
   if (pipeline.config.client.tlsRequired && !listener.secure && request.sessionId !== 0n) {
     return 'TLS is required'
   }
@@ -128,7 +133,8 @@ function refusalOf(
     return 'connection throttle'
   }
   const { lastZxid } = pipeline.database
-  // After a recovery a client may know a zxid that no member will ever reach.
+  // Accept a zxid from a finished epoch even if it is ahead of ours. After a recovery from a lost
+  // quorum, a client may have seen a zxid that no member will ever reach.
   const isOfPast = epochOf(zxid(request.lastZxidSeen)) < pipeline.lastRole.wholeBelow
   if (request.lastZxidSeen > lastZxid && !isOfPast) {
     return `client has seen zxid ${hex(request.lastZxidSeen)}, this member is at ${hex(lastZxid)}`

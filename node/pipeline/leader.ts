@@ -88,12 +88,13 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
   }
   if (isValid && isMove) {
     session.owner = link
-    // The session is now at the learner, so a connection of it here is stale.
+    // The session has moved to the learner, so any connection that it still has on the leader is
+    // stale.
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
   }
   const data = encodeRevalidated(id, isValid)
-  // Apache's learners ignore the zxid. Ours need it: transactions up to it belong to an earlier
-  // connection of the session, not to the new one.
+  // Apache's learners ignore the zxid. Ours use it to tell that the session's transactions up to
+  // this zxid belong to an earlier connection, not to the new one.
   const zxid = pipeline.lastProposed
   const answer = { type: PacketType.revalidate, zxid, data, authinfo: null }
   pipeline.ports.ensemble?.answer(link, answer)

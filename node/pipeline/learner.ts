@@ -47,7 +47,8 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   }
   const open = pipeline.sentToLeader.takeRevalidation(answer.session)
   if (open === undefined) return
-  // Otherwise the commit that ends the session closes an attached connection.
+  // If the session is invalid, an attached connection needs no action here: the commit that ends
+  // the session will close it.
   if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
   if (open.connection.phase !== Phase.attaching) return
   if (!answer.isValid) {
@@ -131,7 +132,10 @@ export function forwardSession(
   sendWrite(pipeline, connection, id, 0, OpCode.createSession, body)
 }
 
-/** Makes a local session global. The write that needs it follows on the same link. */
+/**
+ * Makes a local session global. The write that needs the global session is sent next, on the same
+ * link.
+ */
 export function forwardUpgrade(pipeline: Pipeline, session: Session): void {
   const body = new Reader(new Writer(4).int(session.timeoutMs).bytes)
   send(pipeline, session.id, 0, OpCode.createSession, body, [])
@@ -144,8 +148,9 @@ export function revalidate(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // Close an earlier connection of the session first. The leader's answer says which transactions
-  // came before it; later requests of the old connection would look like those of the new one.
+  // Close any earlier connection of the session first. The leader's answer marks the last
+  // transaction of the old connection. If that connection sent more requests afterwards, their
+  // commits would be mistaken for those of the new one.
   const reason = 'its session is being attached by another connection'
   pipeline.sessions.attached.get(id)?.close(reason)
   pipeline.sentToLeader.closeRevalidating(id, reason)
@@ -188,7 +193,8 @@ function sendRevalidate(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  // Leave out a long path or long ids. No leader reads them, and they would fill the link.
+  // Replace a long path with `/`, and leave out long ids. No leader reads them for a sync, and they
+  // would fill the link.
   const isLong = request.length + connection.idBytes > UNWEIGHED_BYTES
   const body = new Reader(isLong ? ROOT_PATH : request.subarray(REQUEST_HEADER_BYTES))
   const ids = isLong ? [] : connection.ids

@@ -72,13 +72,17 @@ export function admitLocalWrite(
     upgrade(pipeline, session)
     return true
   }
-  // Where writes are prepared, ops/create.ts makes this check, in order with its other checks.
+  // A leader or standalone server makes this check in ops/create.ts, in the right order with its
+  // other checks.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
   answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false
 }
 
-/** Lets a session become global now that its client has authenticated. */
+/**
+ * Makes a session global if it was kept local only until its client had authenticated
+ * (`beginSession`).
+ */
 export function endTrial(pipeline: Pipeline, { session }: Connection): void {
   if (session?.isLocal === true && !pipeline.config.sessions.localEnabled)
     upgrade(pipeline, session)

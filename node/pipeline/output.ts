@@ -17,8 +17,8 @@ import { type Outputs, takenBytes } from './turn.ts'
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const PIECE_BYTES: number = 63 << 10
 /**
- * The size of a piece of output without TLS, where it can be longer. A slow reader shows its
- * progress only after each piece.
+ * The size of a piece of output on a connection without TLS, where pieces can be longer. It is
+ * still limited, because we see a slow reader's progress only after each piece.
  */
 const PLAIN_PIECE_BYTES: number = 256 << 10
 /** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
@@ -30,7 +30,10 @@ interface Sink {
 }
 
 interface Receiver extends Holder {
-  /** Returns true if other clients come first. `sendQueued` or `endPostponement` follows then. */
+  /**
+   * Returns true if the connection must wait for other clients. In its next turn, `sendQueued` or
+   * `endPostponement` is then called.
+   */
   yieldIfBusy(): boolean
 }
 
@@ -59,7 +62,10 @@ export class Output<Client extends Receiver> {
   #eventBytes = 0
   #inserts: Insert[] | undefined = undefined
   #queue: Ring<Stream> | undefined = undefined
-  /** The number of bytes at the start of the queue that have passed the gate. The rest haven't. */
+  /**
+   * The number of bytes at the start of the queue that have passed the gate. The bytes after them
+   * are still withheld (`#withheldBytes`).
+   */
   #passedBytes = 0
   #withheldBytes = 0
   #withholdsReply = false
@@ -71,7 +77,7 @@ export class Output<Client extends Receiver> {
   #lentPiece: Writer | undefined = undefined
   /** Shared bytes that the socket has not finished sending. */
   #lentShared: SharedBytes | undefined = undefined
-  /** The size of those shared bytes after `close`, when the cache no longer counts them. */
+  /** The size of `#lentShared` after `close`, when the cache no longer counts it. */
   #abandonedBytes = 0
   /** True if the buffer has only notifications, which wait for the connection's turn. */
   #isPostponed = false
@@ -154,12 +160,14 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Lets a buffer with only notifications wait if the member is busy, and returns whether it does.
-   * Later ones join them, and a reply takes them along, so their order stays the same.
+   * If the member is busy, postpones a buffer that has only notifications. Returns whether it was
+   * postponed. Later notifications are added to the same buffer, and a reply sends them along, so
+   * the order stays the same.
    */
   postponeIfBusy(): boolean {
     if (this.#queue !== undefined || this.#isClosed) return false
-    // The output of a client that does not read must count towards its limit at once.
+    // Don't postpone for a client that isn't reading, because its output must count towards its
+    // limit at once.
     if (this.#client.socketBytes() > SMALL_OUTPUT_BYTES) return false
     return (this.#isPostponed = this.#client.yieldIfBusy())
   }
@@ -225,8 +233,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Hands the queue to the socket, with about `streamedMaxBytes` from the tree at most. The gate is
-   * ignored, because the connection ends at once, so the client cannot rely on these bytes.
+   * Hands the queue to the socket before the connection ends. At most about `streamedMaxBytes` are
+   * streamed from the tree. The gate is ignored: the connection ends right after these bytes, so
+   * they can't make the client believe that it is still connected.
    */
   end(streamedMaxBytes: number): void {
     this.flush()

@@ -56,7 +56,8 @@ export class PendingChanges {
    */
   readonly #ephemerals = new Map<bigint, Set<PendingNode>>()
   /**
-   * The nodes that the current transaction changed, and what was pending for their paths before.
+   * The nodes that the current transaction has changed, and the nodes that were pending for the
+   * same paths before.
    */
   readonly #touched: (PendingNode | undefined)[] = []
   readonly #before: (PendingNode | undefined)[] = []
@@ -174,8 +175,8 @@ export class PendingChanges {
 
   /**
    * The znode at `path` after all pending changes; undefined if it will not exist. Change it only
-   * through the methods of this class. If nothing was pending for the path, they change this very
-   * object.
+   * through the methods of this class. If nothing was pending for the path, those methods modify
+   * the returned object itself instead of a copy.
    */
   lookup(path: string): PendingNode | undefined {
     const { view, pathStart, pathLength } = pathAndData(path, null)
@@ -198,8 +199,8 @@ export class PendingChanges {
   }
 
   /**
-   * Pending changes of a session's ephemeral znodes, deletions included; `lookup` has the last
-   * state.
+   * Returns the pending changes of a session's ephemeral znodes, including deletions. Use `lookup`
+   * to get the final state of each path.
    */
   ephemeralsOf(owner: SessionId): Iterable<PendingNode> {
     return this.#ephemerals.get(owner) ?? []
@@ -213,7 +214,8 @@ export class PendingChanges {
   childChanged(parent: PendingNode, delta: 1 | -1): void {
     const node = this.#change(parent)
     node.childCount += delta
-    // At its maximum, cversion stays, and so does pzxid: the tree only accepts a larger cversion.
+    // Once cversion has reached its maximum, neither it nor pzxid changes, because the tree updates
+    // both only for a larger cversion.
     if (delta === -1) this.#stamp(node, PZXID)
     else if (node.cversion < INT_MAX) {
       node.cversion++
@@ -227,7 +229,8 @@ export class PendingChanges {
     const hash = this.#tree.hashOf(view, start, length)
     const node = this.#makeNode(hash, view, start, length, this.#zxid, NO_STAT, 0)
     const before = this.#nodes.get(hash, view, start, length)
-    // The same transaction may have deleted the path before: take over the digest of that node.
+    // The same transaction may have deleted this path before. If so, take over the digest of the
+    // deleted node.
     node.digest = before?.digest ?? 0
     node.setValue(txn.znode)
     node.acl = txn.acl
@@ -249,7 +252,7 @@ export class PendingChanges {
     this.#redigest(gone)
   }
 
-  /** Sets the value and the version of the transaction `set`. */
+  /** Gives the node the value and the version from the transaction `set`. */
   setData(node: PendingNode, set: SetDataRecord): void {
     const changed = this.#change(node)
     const formerBytes = blockBytes(this.dataLength(changed))

@@ -37,8 +37,9 @@ export class PendingNode {
   readonly words: Int32Array
   readonly base: number
   /**
-   * The znode in the tree that still has this value. If it is NOT_FOUND, the value is
-   * data[dataStart, dataStart + dataLength), where a length of -1 means null.
+   * The id of the znode in the tree, if the value is still the one stored there. If it is
+   * NOT_FOUND, the value is data[dataStart, dataStart + dataLength), where a length of -1 means
+   * null.
    */
   valueOf: number = NOT_FOUND
   data: DataView = NO_VIEW
@@ -118,14 +119,17 @@ export class PendingNode {
 }
 
 const FIRST_SLOTS = 64
-/** A table that grew beyond this in a burst is not kept. */
+/**
+ * If a burst has grown the table beyond this many slots, it is replaced by a small one once it is
+ * empty.
+ */
 const KEEP_SLOTS_MAX = 4096
 
 /**
- * Pending znodes by path, with open addressing over the tree's own hash of the path. In a Map,
- * entries that come and go with every write cause a new backing store every few hundred writes.
- * Each store keeps the next one alive, so the garbage collector copies megabytes of dead
- * requests.
+ * Pending znodes by path, with open addressing over the tree's own hash of the path. We don't use a
+ * Map, because with entries that come and go with every write, V8 allocates a new backing store
+ * every few hundred writes. Each old store keeps the next one alive, so the garbage collector would
+ * copy megabytes of dead requests.
  */
 export class PendingTable {
   #slots: (PendingNode | undefined)[] = emptySlots(FIRST_SLOTS)

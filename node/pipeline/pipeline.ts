@@ -75,8 +75,8 @@ export interface RoleStages {
 }
 
 /**
- * The stages that the pipeline itself calls, and those that differ by role (`stages.ts`). The table
- * lets them use the pipeline and each other without an import cycle.
+ * The stages that the pipeline itself calls, and those that differ by role (`stages.ts`). They are
+ * passed in as a table, so that they can use the pipeline and each other without an import cycle.
  */
 export interface Stages {
   readonly roles: Readonly<Record<RoleName, RoleStages>>
@@ -97,25 +97,35 @@ export interface Stages {
     length: number,
     bytes: Uint8Array,
   ) => boolean
-  /** Asks the leader whether a session lives, without moving it. */
+  /** Asks the leader whether a session is alive, without moving the session to this member. */
   readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
-  /** A turn ends: wakes those of these connections that need not be held back any more. */
+  /**
+   * Called at the end of a turn. Wakes those of `connections` that no longer need to be held back.
+   */
   readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
 
 /** Decides when a session ends (`session-closer.ts`). */
 export interface Closer {
-  /** Calls `close`, which proposes the closeSession: at once, or when most znodes are deleted. */
+  /**
+   * Calls `close`, which proposes the closeSession. For a session with many ephemeral znodes, it
+   * first deletes most of them in steps.
+   */
   close(id: SessionId, close: () => void): void
 }
 
 /** What a change of roles needs to know about the previous role. */
 interface LastRole {
-  /** The epoch of the last role that served: all waiting requests were sent in it. */
+  /**
+   * The epoch of the last role that served clients. All waiting requests were sent in that epoch.
+   */
   askedIn: number
-  /** Every transaction of an epoch below this one that will ever be committed is in the tree. */
+  /**
+   * The tree is complete for all epochs below this one: it has every transaction of those epochs
+   * that will ever be committed.
+   */
   wholeBelow: number
   /** When the role ended, and the database that held its clients' watches at that time. */
   loss: { readonly database: Database; readonly atMs: number } | undefined
@@ -171,7 +181,7 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
-  /** The memory was reviewed, and the connections held back have not been checked since. */
+  /** True if the memory was reviewed, and the held-back connections have not been checked since. */
   #isReviewed = false
   /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
@@ -182,7 +192,7 @@ export class Pipeline implements ConnectionOwner {
   nextSyncToken = 1
 
   readonly time: TurnTime
-  /** One reader and one scratch for all requests: nothing is allocated per read. */
+  /** All requests share this reader and the `scratch` writer, so that a read allocates nothing. */
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
   readonly outputs: Outputs<Connection>
@@ -230,8 +240,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Continues from `database`, without known sessions and without pending changes. Call this while
-   * its tree is exact: the digest checks start from it.
+   * Continues from `database`, without known sessions and without pending changes. Call this only
+   * while the tree matches its zxid exactly, because the digest checks start from it.
    */
   startOver(database: Database): void {
     invariant(this.proposed.length === 0, 'a database is replaced while nothing is on its way')
@@ -263,8 +273,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Compares the tree with the leader's digests: after `applied`, a transaction of the leader, or
-   * else before the tree changes again.
+   * Compares the tree with the leader's digests. Call it with `applied` after each transaction from
+   * the leader. Without an argument, it runs any comparison that is still outstanding.
    */
   checkDigest(applied?: Txn): void {
     const check = this.#digestCheck
@@ -308,7 +318,7 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** The operating system has taken the pending output of this connection. */
+  /** Called when the operating system has accepted the pending output of this connection. */
   drained(connection: Connection): void {
     connection.output.releaseSent()
     if (!connection.hasLongReply && !connection.isPausedFor(Pause.backPressure)) return
@@ -318,7 +328,10 @@ export class Pipeline implements ConnectionOwner {
     })
   }
 
-  /** The socket is gone. Requests that came before, such as a closeSession, get a last turn. */
+  /**
+   * Called when the socket is gone. Requests that arrived before, such as a closeSession, are still
+   * executed in one last turn.
+   */
   broke(connection: Connection, reason: string): void {
     if (!connection.isOpen) return
     if (connection.isQueued) connection.brokenBy ??= reason
@@ -366,7 +379,10 @@ export class Pipeline implements ConnectionOwner {
     this.compactIfDue()
   }
 
-  /** Returns memory that deleted znodes and watches have left, between other work. */
+  /**
+   * Frees the memory that deleted znodes and watches have left behind, in small steps between other
+   * work.
+   */
   compactIfDue(): void {
     if (this.#isCompacting || !this.database.isWasteful) return
     this.#isCompacting = true
@@ -382,7 +398,7 @@ export class Pipeline implements ConnectionOwner {
     }
   }
 
-  /** Returns the connections that had output. */
+  /** Flushes the output of all connections, and returns those that had any. */
   #flushConnections(): readonly Connection[] {
     const connections = this.outputs.take()
     for (let i = 0; i < connections.length; i++) {
@@ -423,8 +439,9 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * A session must not expire because this member makes its requests wait. Call this before a
-   * session's silence is judged or reported. A client that doesn't read causes its own wait.
+   * Keeps alive the sessions whose requests this member is making wait, so that they don't expire
+   * because of that. Call this before a session's silence is judged or reported. A client that
+   * doesn't read its replies is excluded, because it causes its own wait.
    */
   keepWaitingSessions(): void {
     const { limits, queue } = this
@@ -472,7 +489,8 @@ export class Pipeline implements ConnectionOwner {
     if (session !== undefined && this.role === 'learner' && !attached.has(session.id)) {
       global.remove(session.id)
     }
-    // Reads that wait for their turn end with the connection; its writes are still committed.
+    // Waiting reads are abandoned with the connection, but writes that were already proposed are
+    // still committed.
     for (let i = 0; i < connection.waiting.length; i++) {
       const request = connection.waiting.at(i)!
       if (request.waits !== 'commit') this.limits.abandoned(connection, request)

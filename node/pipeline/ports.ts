@@ -1,4 +1,4 @@
-/** What a pipeline needs of the member around it. */
+/** The interfaces through which the pipeline uses the rest of the member. */
 import type { Audit } from '../../lib/base/audit.ts'
 import type { Clock, EventLoop, Log, Random, Timers } from '../../lib/base/ports.ts'
 import type { Pieces, Slices } from '../../lib/base/slices.ts'
@@ -29,18 +29,18 @@ export interface EnsemblePort {
   onWrongTree(): void
   /** Sends a REQUEST or REVALIDATE to the leader. The packet is dropped if there is no leader. */
   forward(packet: QuorumPacket): void
-  /** What a reconfig needs to know. */
+  /** Returns the state of the ensemble that a reconfig needs. */
   state(): EnsembleState
   /**
    * On the leader, whether a silent session may expire, because no learner can still be serving its
    * client.
    */
   mayExpire(session: Session, nowMs: number): boolean
-  /** Whether no quorum has confirmed the leader lately, so that it may have a successor. */
+  /** Whether no quorum has confirmed the leader lately, so that a new leader may already exist. */
   readonly isLeaseOverdue?: boolean
   /**
-   * True once the member has given up waiting for a lease. Before that, new clients wait like the
-   * connected ones.
+   * True once the member has given up waiting for a lease. Until then, new clients are accepted and
+   * wait for the lease, like the connected ones.
    */
   readonly isWithoutLease?: boolean
   /** On the leader, sends an answer to a learner. */
@@ -52,7 +52,7 @@ export interface EnsemblePort {
   sync(token: number, link: number | undefined): void
 }
 
-/** The answer depends on a number that has not arrived yet. */
+/** The result for a four-letter word whose argument has not arrived yet. */
 export const ARGUMENT_MISSING = 'argument missing'
 
 export type WordAnswer = Pieces | typeof ARGUMENT_MISSING
@@ -62,8 +62,8 @@ export interface PipelinePorts {
   readonly clock: Clock
   readonly timers: Pick<Timers, 'after'>
   /**
-   * The event loop whose time the clients share. Without it, requests take no time, so none waits
-   * for its turn.
+   * The event loop whose time the clients share. Without it, requests count as taking no time, so
+   * no request has to wait for its turn.
    */
   readonly loop?: EventLoop
   readonly random: Random
@@ -75,6 +75,6 @@ export interface PipelinePorts {
    * the number after the word, undefined until it arrives.
    */
   readonly fourLetterWord: (word: string, argument: bigint | undefined) => WordAnswer | undefined
-  /** Shares out the time for answers to monitoring and administrators. */
+  /** Runs long answers to monitoring and administrators in slices, between other work. */
   readonly slices: Slices
 }

@@ -54,7 +54,8 @@ export function prepareWrite(
     record = operation.read(keptReader, type)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
-    // Apache logs an error transaction under the current zxid here; a multi gets a new one.
+    // For an unreadable request, Apache logs an error transaction under the current zxid, so we
+    // just reply. Only a multi gets a new zxid, and so a transaction.
     if (type !== OpCode.multi || error instanceof NoTransaction) {
       answerInTurn(pipeline, connection, xid, ErrorCode.marshallingError)
       return
@@ -131,7 +132,10 @@ function proposeClose(
   else pipeline.closer.close(requester.sessionId, close)
 }
 
-/** Records in the session table that a session ends, before its znodes are deleted in steps. */
+/**
+ * Records in the session table that a session is ending, before its ephemeral znodes are deleted in
+ * steps.
+ */
 export function proposeEnding(pipeline: Pipeline, sessionId: SessionId): void {
   proposeInternal(pipeline, sessionId, OpCode.createSession, createSession, ENDING_TIMEOUT_MS)
 }
@@ -145,12 +149,18 @@ export function proposeReap(pipeline: Pipeline, path: string): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.deleteContainer, deleteContainer, path)
 }
 
-/** Proposes the member's own change of an ACL that allows everything. */
+/**
+ * Proposes a change of an ACL on the member's own behalf. The znode's current ACL must allow
+ * everything.
+ */
 export function proposeAcl(pipeline: Pipeline, path: string, acl: readonly RawAcl[]): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.setAcl, setAcl, { path, acl, version: -1 })
 }
 
-/** Makes a local session of this member global; the write that needs it follows. */
+/**
+ * Makes a local session of this member global. The write that needs the global session is proposed
+ * next.
+ */
 export function proposeUpgrade(pipeline: Pipeline, { id, timeoutMs }: Session): void {
   proposeInternal(pipeline, id, OpCode.createSession, createSession, timeoutMs)
 }
@@ -219,7 +229,8 @@ function propose<Request>(
   const outcome = operation.prepare(checks, requester, record)
   let body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
   if (failureOf(body) !== undefined) changes.undo()
-  // A reconfig may be what removes the voter with too little memory.
+  // A reconfig is exempt from the memory limit, because it may be what removes the voter with too
+  // little memory.
   else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
   else {
     changes.undo()
@@ -237,7 +248,8 @@ function propose<Request>(
   pipeline.limits.taken(request)
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
-  // Each member may have one in flight, so the leader keeps only its entry.
+  // Each member may have one huge multi in flight, so the leader saves memory by keeping only the
+  // serialized entry.
   if (isHugeMulti(body.type, request.bytes.length)) request.dropParsed()
   else pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)
@@ -247,8 +259,8 @@ function propose<Request>(
 
 /**
  * Whether a transaction may carry a digest. A refused write changes nothing and carries no digest,
- * as in Apache. A closeSession without a list carries none either if Apache expects the list: it
- * would read the digest as the list.
+ * as in Apache. A closeSession without a list of paths has no digest either if Apache expects that
+ * list, because Apache would read the digest as the list.
  */
 function mayHaveDigest(body: TxnBody, isListExpected: boolean): boolean {
   if (body.type === OpCode.closeSession) return body.paths !== null || !isListExpected

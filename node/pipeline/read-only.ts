@@ -37,10 +37,10 @@ export function refuseNewSession(_pipeline: Pipeline, connection: Connection): v
 }
 
 /**
- * Refuses to resume a session. A local session ends with the role of its member. As in Apache, its
- * client is told so: otherwise it would keep asking for that session, and never open a read-only
- * one. A client that has used a global session unknown to this member has seen a later zxid, and
- * was refused for that already.
+ * Refuses to resume a session. A local session ends when its member changes roles. As in Apache,
+ * the client is told that the session has expired. Otherwise it would keep asking for that session,
+ * and never open a read-only one. That can't hit a live global session that this member doesn't
+ * know: its client has seen a later zxid, and was already refused for that.
  */
 export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
   if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {

@@ -7,11 +7,11 @@ import type { Pipeline } from './pipeline.ts'
 import { proposeReap } from './prepare.ts'
 
 /**
- * Deletions are spread evenly over time. Each wake-up makes those that are due in this many
- * milliseconds.
+ * Deletions are spread evenly over time. Each time the reaper wakes up, it proposes the deletions
+ * that are due in this many milliseconds.
  */
 const WAKE_UP_MS = 100
-/** The total length of the paths whose deletions are in flight. */
+/** The limit for the total length of the paths whose deletions are in flight. */
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
 /** Deletes containers that became empty and TTL znodes that have expired. */
@@ -20,7 +20,10 @@ export class Reaper {
   readonly #timers: Timers
   readonly #options: Config['limits']['containers']
   readonly #check: Alarm
-  /** The znodes to delete, as ids, because their paths may be as large as the tree. */
+  /**
+   * The znodes to delete. They are stored as ids, because their paths together may be as large as
+   * the tree.
+   */
   #due: number[] = []
   readonly #inFlight = { characters: 0, untilZxid: 0n }
   #next: Alarm | undefined = undefined
@@ -64,8 +67,8 @@ export class Reaper {
     for (let i = 0; i < count && inFlight.characters < IN_FLIGHT_CHARACTERS_MAX; i++) {
       const node = this.#due.pop()
       if (node === undefined) return
-      // Minutes may pass after the scan. The znode may have changed, or its id may have been
-      // reused.
+      // Check the znode again, because minutes may have passed since the scan. The znode may have
+      // changed, or its id may have been reused.
       if (!tree.columns.has(node) || !isReapable(tree, node, rules)) continue
       const path = tree.path(node)
       proposeReap(this.#pipeline, path)

@@ -97,7 +97,8 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
   if (limits.mustWait(weight)) {
-    // Nothing is read while the request waits, so its bytes came with the last chunk or before.
+    // The request's bytes came with the last chunk or before, so `heardAtMs` is its arrival time.
+    // Nothing more is read while it waits.
     limits.throttle(connection, {
       bytes: frameOf(reader),
       weight,
@@ -109,7 +110,10 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   return mayGoOn(pipeline, connection, operation.mayTakeLong)
 }
 
-/** The clock is read for one in this many cheap requests. A power of two. */
+/**
+ * The check whether a connection must yield reads the clock, so it runs only once in this many
+ * cheap requests. This must be a power of two.
+ */
 export const REQUESTS_PER_CHECK = 16
 /**
  * With more output than this, the member checks after every request whether the connection must
@@ -128,8 +132,8 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
 }
 
 /**
- * Whether a read must wait until there is room for its reply. One that is repeated for a new role
- * can't wait, because a write may follow it.
+ * Whether a read must wait until there is room for its reply. A read that is repeated after a
+ * change of roles can't wait, because a write may follow it.
  */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
@@ -189,7 +193,10 @@ export function executeFrame(pipeline: Pipeline, connection: Connection, bytes: 
   execute(pipeline, connection, operation, xid, type)
 }
 
-/** Serves a read that need not wait. This is the hot path, so all other work is in `dispatch`. */
+/**
+ * Executes a request. A read that needn't wait is served right here. This is the hot path, so all
+ * other work is in `dispatch`.
+ */
 function execute(
   pipeline: Pipeline,
   connection: Connection,
@@ -287,14 +294,18 @@ function dispatchLocalWrite(
     session.isCloseAsked = true
     defer(pipeline, connection)
   } else if (session.isCloseAsked) {
-    // An upgrade now would leave a global session that no request closes.
+    // Refuse the write. It might upgrade the session, and the pending close would then leave that
+    // global session open.
     answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (admitLocalWrite(pipeline, connection, session, xid, type)) {
     pipeline.roleStages.write(pipeline, connection, operation, xid, type)
   }
 }
 
-/** Makes the request wait for a write of its session, or for room. Its frame is copied. */
+/**
+ * Makes the request wait for an earlier write of its session, or for room for its reply. Its frame
+ * is copied.
+ */
 function defer(pipeline: Pipeline, connection: Connection): void {
   const bytes = frameOf(pipeline.reader)
   queue(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })

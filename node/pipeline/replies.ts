@@ -46,7 +46,10 @@ export function sendHeader(
   countReply(pipeline, connection, REPLY_HEADER_BYTES)
 }
 
-/** Sends a reply that is known at once, after the replies that the connection still waits for. */
+/**
+ * Sends an error reply that is already known, but only after the replies to the connection's
+ * earlier requests.
+ */
 export function answerInTurn(
   pipeline: Pipeline,
   connection: Connection,

@@ -8,8 +8,8 @@ const NO_BYTES: Uint8Array = new Uint8Array(0)
 const SESSION_BYTES = 8
 
 /**
- * A write that this member prepared, from its proposal to its commit. In an ensemble it is also
- * the entry that consensus replicates, with the bytes of the log.
+ * A write that this member prepared, from its proposal to its commit. In an ensemble, it also
+ * serves as the entry that the consensus code replicates, and holds the serialized transaction.
  */
 export class WriteRequest {
   readonly waits = 'commit'
@@ -24,13 +24,13 @@ export class WriteRequest {
   /** When the request arrived, by the monotonic clock. */
   readonly receivedAtMs: number
   /**
-   * True if the role that proposed it has ended. No client waits for it here, though it may be
-   * committed.
+   * True if the role that proposed it has ended. No client on this member waits for the write any
+   * more, though it may still be committed.
    */
   isAbandoned = false
   /** The log entry; empty on a standalone member. */
   bytes: Uint8Array = NO_BYTES
-  /** The size of that entry, also on a standalone member. */
+  /** The size of the log entry. It is set on a standalone member too. */
   sizeBytes = 0
   /** What this request adds to the memory of the tree (`TreeGrowth`). */
   growthBytes = 0
@@ -79,7 +79,7 @@ export class ForwardedWrite {
   }
 }
 
-/** A sync that the ensemble has to answer first. */
+/** A sync request that is waiting for the ensemble to confirm it. */
 export interface OpenSync {
   readonly waits: 'sync'
   readonly bytes: Uint8Array
@@ -93,7 +93,10 @@ export interface OpenSyncOf {
   readonly sync: OpenSync
 }
 
-/** A request behind a write of its session. Its frame is kept until its turn comes. */
+/**
+ * A request that waits behind an earlier write of its session. Its frame is kept until its turn
+ * comes.
+ */
 interface DeferredRequest {
   readonly waits: 'turn'
   /** Set once it has had to wait for room for its reply (`Limits.waitsForRoom`). */
@@ -102,7 +105,7 @@ interface DeferredRequest {
   readonly receivedAtMs: number
 }
 
-/** A reply that is known already but not due yet. */
+/** A reply that is already known, but has to wait for the replies to earlier requests. */
 interface DeferredAnswer {
   readonly waits: 'answer'
   readonly xid: number

@@ -1,14 +1,15 @@
 /**
- * Keeps clients connected across a change of roles. Apache closes every connection of every
- * member when the leader is lost. Here clients stay connected, and the next role answers what
- * they wait for.
+ * Keeps clients connected across a change of roles. Apache closes every connection of every member
+ * when the leader is lost. Here, clients stay connected, and their pending requests are answered
+ * once the member has its next role.
  *
- * A write that was sent to a leader of epoch e, and has no reply, is decided once this member
- * serves in a later epoch. Either it is in the history that the new leader was established with,
- * and was answered when that was delivered (`SentToLeader.askedBy`). Or it will never be committed,
- * and is sent again. In the same epoch the leader may still propose it. A member that received a
- * snapshot, or had to rebuild its tree, has not seen the outcome. In these two cases the
- * connection ends.
+ * Suppose a write was sent to a leader of epoch e, and has no reply yet. Its outcome is certain
+ * once this member serves in a later epoch. Either the write is in the new leader's history, and
+ * was answered when that history was delivered (`SentToLeader.askedBy`). Or it will never be
+ * committed, and is sent again. There are two cases in which the outcome stays unknown. If the
+ * member serves in epoch e again, the leader may still propose the write. If the member received a
+ * snapshot or had to rebuild its tree, it has not seen the individual transactions. In both cases,
+ * the connection is closed.
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { readTimeoutMs } from '../sessions/lease-times.ts'
@@ -35,20 +36,22 @@ export function suspend(pipeline: Pipeline): void {
   pipeline.checkDigest()
   pipeline.isServing = false
   for (const connection of pipeline.connections) {
-    // A fresh connection may be a probe that asks whether this member serves.
+    // Don't pause a connection that has sent nothing yet. It may be a probe that asks whether this
+    // member is serving.
     if (connection.phase !== Phase.fresh) connection.pause(Pause.noRole)
   }
 }
 
 /**
  * Handles the end of a role, which may not have served yet. Clients wait for the next role if they
- * can, and may get their replies from what it delivers before it serves.
+ * can. They may get their replies from the transactions that the next role delivers before it
+ * starts serving.
  */
 export function loseRole(pipeline: Pipeline, reason: string): void {
   suspend(pipeline)
   const { connections, database, lastRole, ports } = pipeline
-  // Between two roles the database may have changed already. The one that clients were served
-  // from counts.
+  // Keep the first loss, because the database may be replaced between two roles. What matters is
+  // the database from which the clients were last served.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
     if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
@@ -73,7 +76,7 @@ export function useDatabase(pipeline: Pipeline, database: Database): void {
   abandon(pipeline, 'what it watches was replaced')
 }
 
-/** Abandons proposals. Remaining connections keep the requests that they wait for. */
+/** Abandons this member's proposals. The connections that stay open keep their pending requests. */
 function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipeline): void {
   for (let own = proposed.shift(); own !== undefined; own = proposed.shift()) {
     own.isAbandoned = true
@@ -103,7 +106,7 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
     if (reason !== undefined) connection.close(reason)
     else if (connection.session !== undefined) {
       keep(pipeline, connection.session, nowMs)
-      // The leader does not know yet that the session is here.
+      // The new leader does not know yet that this member serves the session.
       pipeline.gate.doubt(connection)
       if (established?.epoch === lastRole.askedIn)
         claim(pipeline, connection, connection.session, nowMs)
@@ -137,7 +140,8 @@ function closeReason(
     return 'what it watches was replaced'
   }
   if (!database.sessions.has(session.id)) return 'its session ended while there was no leader'
-  // Unread requests may be older than the move, and a later leader does not know of it.
+  // Close a connection whose session has moved. Its unread requests may be older than the move, and
+  // a new leader, which doesn't know of the move, would execute them.
   if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   if (oldestForwarded(connection) === undefined) return undefined
   // Writes may be sent again once their outcome is known and no leader will propose them any more.
@@ -150,9 +154,10 @@ function closeReason(
 }
 
 /**
- * Whether a connection can wait for the next role. It can't with a local session, which ends with
- * the role, or with a proposal of this member, whose frame isn't kept for resending. A client that
- * is moving here should wait, because it may come from a hanging leader and would go back to it.
+ * Whether a connection can wait for the next role. It can't if it has a local session, which ends
+ * with the role. It also can't if it waits for one of this member's own proposals, because the
+ * frame isn't kept for resending. A client that is re-attaching here should wait, because it may be
+ * coming from a hanging leader, and would go back there if it were refused.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
@@ -176,9 +181,10 @@ function keep(pipeline: Pipeline, session: Session, nowMs: number): void {
 }
 
 /**
- * Claims a session on a new link to the same leader, which knows it by the old link. The leader
- * would refuse the next write because the session seems to have moved. A client that was silent for
- * long may really have moved, so its session is not claimed.
+ * Claims a session after this learner has reconnected to the same leader, which still associates
+ * the session with the old link. Without this, the leader would refuse the next write, because the
+ * session would seem to have moved. A client that was silent for long may really have moved, so its
+ * session is not claimed.
  */
 function claim(
   pipeline: Pipeline,

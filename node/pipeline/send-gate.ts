@@ -1,8 +1,9 @@
 /**
- * Decides when output may go to a client (docs/internals/sessions.md). Every frame makes the client
- * believe for two thirds of its timeout that it is connected. So output leaves only while no leader
- * can expire the session within that time, and is withheld otherwise. A session without ephemeral
- * znodes holds no lock, and gets its output for as long as the member serves.
+ * Decides when output may go to a client (docs/internals/sessions.md). Every frame that a client
+ * receives makes it believe that it is connected for another two thirds of its timeout. So output
+ * leaves only while no leader can expire the session within that time, and is withheld otherwise. A
+ * session without ephemeral znodes holds no lock, and gets its output for as long as the member
+ * serves.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Config } from '../config/config.ts'
@@ -20,7 +21,9 @@ interface GateOwner {
   readonly time: Pick<TurnTime, 'nowMs'>
   /** Restarts the timeout of the session, and calls `SendGate.touched`. */
   touch(connection: Connection, session: Session): void
-  /** Asks the leader whether the session lives. If it does, `SendGate.confirmed` follows. */
+  /**
+   * Asks the leader whether the session is alive. If it is, `SendGate.confirmed` is called later.
+   */
   askLeader(connection: Connection, session: Session): void
 }
 
@@ -31,11 +34,14 @@ export class SendGate {
   readonly #waiting = new Set<Connection>()
   /** Connections whose last ping came within the send window, as those of the Java client do. */
   readonly #punctual = new WeakSet<Connection>()
-  /** For each connection, the due time of the last ping that this member has assumed. */
+  /**
+   * For each connection, the due time of the last ping that this member has assumed without
+   * receiving it (`#assumePing`).
+   */
   readonly #assumedPingMs = new WeakMap<Connection, number>()
   /** The end of the member's lease. A standalone member needs none. */
   #endMs = Number.POSITIVE_INFINITY
-  /** Sessions that need no lease are served until then. */
+  /** Until when sessions that need no lease are served. */
   #serviceEndMs = Number.POSITIVE_INFINITY
   /** True if this member is a learner, and its leader confirms sessions. */
   #asksLeader = false
@@ -56,7 +62,8 @@ export class SendGate {
     this.#endMs = endMs
     this.#serviceEndMs = serviceEndMs
     this.#asksLeader = asksLeader
-    // The leader doesn't wait for the reports of a member whose lease has ended.
+    // After a gap in the lease, the leader must confirm every session again, because it doesn't
+    // wait for the reports of a member whose lease has ended.
     if (hasLapsed && this.#hasLease) for (const each of this.#owner.connections) this.doubt(each)
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
   }
@@ -66,11 +73,15 @@ export class SendGate {
     this.#serviceEndMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Whether the client may believe that it holds a lock, and has to be told before it is lost. */
+  /**
+   * Whether the client may believe that it holds a lock. Such a client must notice a disconnection
+   * before it loses the lock.
+   */
   needsLease({ id, isClosing }: Session): boolean {
     const { config, database } = this.#owner
     if (!config.sessions.hasLockGuarantee) return false
-    // A session with many ephemeral znodes loses them in several steps before it ends.
+    // A session that is ending still counts, even without znodes, because many ephemeral znodes are
+    // deleted in steps before the session ends.
     if (isClosing || database.sessions.get(id) === ENDING_TIMEOUT_MS) return true
     return database.tree.ephemerals.countOf(id) > 0
   }
@@ -82,7 +93,10 @@ export class SendGate {
     else this.#punctual.delete(connection)
   }
 
-  /** How long ago the assumed ping was due, or 0 if the client has been heard since. */
+  /**
+   * Returns how long ago the assumed ping was due (see `#assumePing`), or 0 if the client has been
+   * heard from since.
+   */
   assumedPingAgoMs(connection: Connection): number {
     if (!this.#isPingAssumed(connection)) return 0
     return Math.floor(this.#owner.time.nowMs - connection.touchedAtMs)
@@ -96,16 +110,16 @@ export class SendGate {
   }
 
   /**
-   * Puts a session in doubt, because the leader may expire it without waiting for this member's
-   * next report.
+   * Marks a session as needing the leader's confirmation, because the leader may expire it without
+   * waiting for this member's next report.
    */
   doubt(connection: Connection): void {
     connection.doubt = { isAsked: false }
   }
 
   /**
-   * Ends a doubt, because the leader has restarted the timeout. `doubt` is the value that the
-   * connection had when the member asked.
+   * Records that the leader has confirmed the session and restarted its timeout. `doubt` is the
+   * value of `connection.doubt` when the member asked. A newer doubt stays in place.
    */
   confirmed(connection: Connection, doubt: Connection['doubt']): void {
     if (connection.doubt !== doubt) return
@@ -115,7 +129,7 @@ export class SendGate {
 
   /** Whether output may leave now. */
   isOpen({ doubt, session, touchedAtMs }: Connection): boolean {
-    // Such a session owns no znode.
+    // These sessions own no ephemeral znodes, so they hold no lock.
     if (session === undefined || session.isLocal || session.isGone) return true
     const isConfirmed = doubt === undefined || !this.#asksLeader
     if (this.#hasLease && isConfirmed && this.#isInWindow(touchedAtMs, session)) return true
@@ -124,8 +138,9 @@ export class SendGate {
 
   /**
    * Tries to open the gate for withheld output, and returns whether it is open. A late reply
-   * restarts the timeout, because some clients do not ping while they wait. A notification must
-   * not, or it would keep the session of a dead client alive.
+   * restarts the session's timeout, because some clients do not ping while they wait for a reply. A
+   * notification must not restart it, or notifications would keep the session of a dead client
+   * alive.
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
@@ -153,9 +168,10 @@ export class SendGate {
 
   /**
    * Some clients, such as the Rust crate `zookeeper`, ping only after two thirds of their timeout.
-   * For them the member acts as if a ping had come at the end of the window, once per silence. The
-   * expiry moves by as much as the window does, so this is safe for any client. But it would delay
-   * the expiry for no gain if the client is known to ping in time.
+   * For them, the member acts as if a ping had arrived at the end of the send window, but only once
+   * until it hears from the client again. The session's expiry moves by as much as the window does,
+   * so this is safe for any client. It is skipped for a client that is known to ping in time, where
+   * it would only delay the expiry.
    */
   #assumePing(connection: Connection, session: Session): void {
     if (this.#punctual.has(connection) || this.#isPingAssumed(connection)) return

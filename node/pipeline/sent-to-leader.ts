@@ -12,7 +12,7 @@ export interface Revalidation {
   readonly connection: Connection
   readonly id: SessionId
   readonly timeoutMs: number
-  /** The connection's doubt at the time that the question was sent. */
+  /** The value of `connection.doubt` when the revalidation was sent. */
   readonly doubt: Connection['doubt']
 }
 
@@ -20,7 +20,8 @@ export interface Revalidation {
 export class SentToLeader {
   /**
    * Connections whose session is being created. A connection that ends stays here until its
-   * transaction comes: thousands may end together, and each would have to be searched for.
+   * transaction arrives. Removing it earlier would need a search, and thousands of connections may
+   * end together.
    */
   readonly #creating = new Map<SessionId, Connection>()
   /** The unanswered revalidations by session, oldest first. */
@@ -29,19 +30,22 @@ export class SentToLeader {
   readonly #syncs: Ring<OpenSyncOf> = new Ring()
   #touched: Session[] = []
   /**
-   * For each connection, the last zxid that precedes it. The connection didn't request any
-   * transaction up to that one.
+   * For each re-attached connection, the leader's last zxid when it confirmed the session. The
+   * session's transactions up to that zxid were requested by an earlier connection.
    */
   readonly #since = new Map<Connection, Zxid>()
-  /** How many writes of its local session were already in flight when a connection attached. */
+  /**
+   * For each connection, how many writes of its local session were already in flight when it
+   * attached.
+   */
   readonly #toSkip = new Map<Connection, number>()
-  /** Connections whose session has committed a write of another connection. */
+  /** The connections whose session has committed a write that came from another connection. */
   readonly #moved = new WeakSet<Connection>()
   /** Sessions of the observers that follow this member, with their time-outs. */
   readonly #relayed = new Map<SessionId, number>()
   readonly #beforeReport: () => void
 
-  /** `beforeReport` may still touch sessions for the next PING reply. */
+  /** `beforeReport` is called before each PING reply is built, and may still touch sessions. */
   constructor(beforeReport: () => void = () => {}) {
     this.#beforeReport = beforeReport
   }
@@ -99,7 +103,10 @@ export class SentToLeader {
     if (count > 0) this.#toSkip.set(connection, count)
   }
 
-  /** Whether commits of the session are due that this connection did not request. */
+  /**
+   * Whether the session still has writes in flight that this connection did not request (see
+   * `passOver`).
+   */
   isPassingOver(connection: Connection): boolean {
     return this.#toSkip.has(connection)
   }
@@ -108,7 +115,10 @@ export class SentToLeader {
     this.#creating.set(id, connection)
   }
 
-  /** Closes connections that wait for a revalidation of the session. Its answer will be ignored. */
+  /**
+   * Closes connections that wait for a revalidation of the session. The leader's answer to that
+   * revalidation will be ignored.
+   */
   closeRevalidating(id: SessionId, reason: string): void {
     for (const { connection } of this.#revalidations.get(id) ?? []) connection.close(reason)
   }
@@ -124,7 +134,10 @@ export class SentToLeader {
     this.#syncs.push({ connection, sync })
   }
 
-  /** The connection that waits for this transaction: its oldest write has the same cxid. */
+  /**
+   * Finds the connection that is waiting for this transaction. Its oldest forwarded write must have
+   * the same cxid.
+   */
   askedBy(
     { attached, local }: Sessions,
     txn: Txn,
@@ -138,7 +151,8 @@ export class SentToLeader {
       return undefined
     const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
-      // An upgrade to a global session is no move: it was requested, but no client waits for it.
+      // A transaction that this connection isn't waiting for means that the session has moved. The
+      // exception is an upgrade to a global session, for which no client waits.
       if (!isNew) this.#moved.add(connection)
       return undefined
     }
@@ -146,8 +160,8 @@ export class SentToLeader {
   }
 
   /**
-   * Whether the session was used through another connection. This one must then close, or its
-   * unread requests would be executed after those of the new connection.
+   * Whether the session was used through another connection. If so, this connection must close, or
+   * its unread requests would be executed after those of the new connection.
    */
   isMoved(connection: Connection): boolean {
     return this.#moved.has(connection)

@@ -19,7 +19,7 @@ import {
 
 /**
  * Answers a read from the tree as it is applied now; `pipeline.reader` is past the header. `waited`
- * says where the read has been since `receivedAtMs`.
+ * is the stage in which the read has waited since `receivedAtMs`.
  */
 export function serveRead(
   pipeline: Pipeline,
@@ -58,8 +58,8 @@ export function serveRead(
     if (streamedBytes > 0) output.flush()
     else output.flushIfLarge()
   }
-  // Read the real clock. The turn's time stands still, but a read also waits for those that arrived
-  // with it.
+  // Read the real clock instead of the turn's time, which stands still. The latency must include
+  // the wait for other reads in the same turn.
   const endedMs = clock.monotonicMs()
   const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)
@@ -81,8 +81,8 @@ function isOfNamespace(type: number): boolean {
 }
 
 /**
- * Size of the body at `bodyAt`, the last one in `out`, as Apache counts it: data or names of
- * children, plus a Stat for each read.
+ * Returns the size of a reply's content as Apache counts it: the data or the names of children,
+ * plus a Stat. The body starts at `bodyAt`, and is the last one in `out`.
  */
 function contentBytes(out: Writer, bodyAt: number, type: number, streamedBytes: number): number {
   if (type === OpCode.exists) return STAT_BYTES

@@ -23,7 +23,10 @@ interface Closing {
   isRecorded: boolean
 }
 
-/** The number of deletions that the end of the session counts as. It is exact up to the maximum. */
+/**
+ * Returns how many deletions the end of the session counts as. Counting stops once the result
+ * exceeds `CLOSED_AT_ONCE_MAX`.
+ */
 function weightOf({ columns, ephemerals }: DataTree, session: SessionId): number {
   let weight = ephemerals.countOf(session)
   for (const node of ephemerals.of(session)) {
@@ -49,7 +52,8 @@ export class SessionCloser implements Closer {
   }
 
   close(id: SessionId, close: () => void): void {
-    // Ignore a second request to close the session, whose connection ends with it anyway.
+    // A second request to close a queued session is ignored. Its connection is closed anyway when
+    // the session ends.
     if (this.#queued.has(id) || this.#closeAtOnce(id, close)) return
     this.#queued.add(id)
     const session = this.#pipeline.sessions.global.get(id)

@@ -6,12 +6,16 @@ import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * Apache's Java client also fails the requests of the 100 ms after a close. So the member waits
- * for the beginning of a client's pause, unless the client has been silent for long.
+ * Apache's Java client also fails any request that is made in the 100 ms after its connection was
+ * closed. So the member closes a connection shortly after a reply, when the client is probably
+ * starting a pause, or when the client has been silent for a long time.
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500
-/** A connection that is never without a pending request for this long is normally left open. */
+/**
+ * How long to wait for an idle moment. A connection that is busy for all this time is normally left
+ * open.
+ */
 export const SHED_MAX_MS: number = 2 * DRAIN_PAUSE_WAIT_MS
 
 export class Shedding {
@@ -30,10 +34,11 @@ export class Shedding {
   private constructor(pipeline: Pipeline, request: ShedRequest, nowMs: number) {
     const { random } = pipeline.ports
     const isOwner = (connection: Connection): boolean => ownsEphemerals(pipeline, connection)
-    // Asked again before each close, because a chosen session may take a lock in the meantime.
+    // This is checked again before each close, because a chosen session may take a lock in the
+    // meantime.
     const mayClose = (connection: Connection): boolean =>
       request.exemptsOwners !== true || !isOwner(connection)
-    // No other member knows a local session, so its client would lose it.
+    // Leave local sessions alone. No other member knows them, so their clients would lose them.
     const movable = [...pipeline.connections]
       .filter(({ phase, session }) => phase === Phase.attached && session?.isLocal === false)
       .filter(mayClose)
@@ -83,7 +88,7 @@ export function ownsEphemerals({ database }: Pipeline, { sessionId }: Connection
 
 /**
  * Chooses up to `size` items at random. Any fixed order could choose the same clients each time,
- * and those may know no other member.
+ * and those might know no other member and always come back.
  */
 function sample<T>(items: readonly T[], size: number, random: Random): Set<T> {
   const chosen = new Set<T>()

@@ -1,7 +1,7 @@
 /**
- * Where a frame goes, and what each role does with writes, sessions and syncs: read this first.
- * Reads are the same in every role: they are answered from the tree as it is applied here.
- * Committed writes return through `commit.ts`.
+ * Defines where a frame goes, and what each role does with writes, sessions and syncs. Read this
+ * file first. Reads are the same in every role: they are answered from the tree as it is applied
+ * here. Committed writes return through `commit.ts`.
  */
 
 import { onBadLength } from './four-letter-words.ts'

@@ -50,7 +50,7 @@ export class Traffic {
     this.#ports = ports
   }
 
-  /** Counts the connections that watches of this database reach. */
+  /** Starts counting the notifications that the watches of this database send. */
   follow({ watches }: Database): void {
     watches.onFired((type, reached, sizeBytes) => {
       this.#reached(type).observe(reached)
@@ -58,7 +58,10 @@ export class Traffic {
     })
   }
 
-  /** `sizeBytes`: of all these events, without the length in front of each frame. */
+  /**
+   * Counts `count` notifications. `sizeBytes` is their total size, without the length field of each
+   * frame.
+   */
   notified(count: number, sizeBytes: number): void {
     this.#metrics.watch_bytes.value += sizeBytes
     this.#stats.packetsSent += count

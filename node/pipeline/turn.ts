@@ -2,7 +2,10 @@ import type { Clock } from '../../lib/base/ports.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from '../tree/give-back.ts'
 
-/** The time of a turn: everything in a turn happens at one time, and the clock is read once. */
+/**
+ * The time of a turn. The clock is read once, and everything in the turn counts as happening at
+ * that time.
+ */
 export class TurnTime {
   /** The monotonic time. */
   nowMs: number
@@ -114,7 +117,8 @@ export class Outputs<Connection> {
    * costs more than filling it.
    */
   takePiece(length: number): Writer {
-    // The budget counts only the bytes in use, so a waiting piece must not hold much more.
+    // Reuse only a buffer of about the same size. The budget counts only the bytes in use, so a
+    // waiting piece must not hold much more memory than that.
     const sizeClass = Math.clz32(length)
     const piece = this.#pieces[sizeClass]
     if (piece === undefined || piece.bytes.length < length) return new Writer(length)

@@ -39,7 +39,7 @@ export interface Requester {
   readonly owner: number
 }
 
-/** The limits of the member and of its sessions, as far as they refuse writes. */
+/** The limits of the member and of its sessions that can refuse a write. */
 interface WriteLimits {
   readonly tree: TreeLimit
   readonly sessions: { ephemeralRefusal(checks: WriteChecks, session: SessionId): ErrorCode }
@@ -91,8 +91,9 @@ export class WriteChecks {
   }
 
   /**
-   * Whether the session may still ask for anything. A session that must be global, because it will
-   * own the znode, is known here or has ended.
+   * Checks that the session may still make requests, and returns `ok` or the error. With
+   * `mustBeGlobal`, the session will own the znode, so it can't be a learner's local session. If it
+   * is unknown here, it has ended.
    */
   checkSession(requester: Requester, mustBeGlobal: boolean = false): ErrorCode {
     if (requester.isInternal) return ErrorCode.ok
@@ -106,8 +107,8 @@ export class WriteChecks {
   }
 
   /**
-   * Returns the error for a session that isn't known here. It may be a local session of the learner
-   * that forwarded the request.
+   * Returns the error for a session that isn't known here. The result is `ok` if it may be a local
+   * session of the learner that forwarded the request.
    */
   #notFound({ sessionId, owner }: Requester): ErrorCode {
     const { quorum, sessions } = this.config

@@ -1,6 +1,7 @@
 /**
- * Limits the memory of the writes in flight. A write is weighed before it is parsed, and waits if
- * its lane is full. Heavy writes have a lane of their own, so that the others never wait for them.
+ * Limits the memory of the writes in flight. Before a write is parsed, its memory is estimated (its
+ * weight). Writes are counted in lanes, and a write waits if its lane is full. Heavy writes have a
+ * lane of their own, so that lighter ones never wait for them.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
@@ -23,8 +24,9 @@ const TXN_BYTES = 256
 const SHORT_RECORD_BYTES = 256
 
 /**
- * The memory that a write needs in flight; its record is bytes[start, end). The ids of its client
- * count, because they travel with it and `auth` in an ACL list stands for them.
+ * Estimates the memory that a write needs in flight. Its record is bytes[start, end). The client's
+ * ids count too, because they are forwarded with the write, and are copied into an ACL that
+ * contains `auth`.
  */
 export function writeWeight(
   type: number,

@@ -17,7 +17,7 @@ import { SessionLimits } from './session-limits.ts'
 import { isUnread } from './unread-replies.ts'
 import { WritePace } from './write-pace.ts'
 
-/** A request that waits to be taken; a connection has at most one. */
+/** A request that the throttle has put on hold. A connection has at most one. */
 export type ThrottledRequest =
   /** A request, with its whole frame and its `writeWeight`, or 0 for a read. */
   | { readonly bytes: Uint8Array; readonly weight: number; readonly receivedAtMs: number }
@@ -25,15 +25,15 @@ export type ThrottledRequest =
   | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
 /**
- * Long writes wait while a learner has this many bytes in flight to its leader. Acknowledgements
- * queue behind them on the same link, and a leader drops a learner that acknowledges nothing for
- * too long.
+ * Long writes wait while a learner has this many bytes in flight to its leader. The learner's
+ * acknowledgements queue behind those writes on the same link, and a leader drops a learner that
+ * acknowledges nothing for too long.
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
 /**
- * How long a write of a closed connection stays counted, because one that a former leader has lost
- * is never committed.
+ * How long a forwarded write of a closed connection stays counted. It needs a limit, because a
+ * write that a former leader has lost is never committed.
  */
 const ORPHAN_MAX_MS = 5000
 
@@ -41,9 +41,9 @@ const ORPHAN_MAX_MS = 5000
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 
 /**
- * The requests that one connection has in flight may weigh this much, because a write of another
- * client waits for all of them. A write has its `writeWeight`. A long read behind a write is
- * answered together with that write.
+ * The limit for the total weight of one connection's requests in flight. It is needed because
+ * another client's write has to wait for all of them. The weight of a write is its `writeWeight`. A
+ * long read that waits behind a write counts too, because it is answered together with that write.
  */
 export const WEIGHT_MAX: number = 8 << 20
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
@@ -52,8 +52,8 @@ const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
 const ASKED_AGAIN_MS = 1000
 
 /**
- * Back-pressure: all limits on connections, requests and replies. It decides what is taken, what
- * waits and what is refused; `release.ts` resumes what waited.
+ * Back-pressure: all limits on connections, requests and replies. It decides which requests are
+ * accepted, which wait and which are refused. `release.ts` resumes those that waited.
  */
 export class Limits {
   readonly connections: ConnectionLimits
@@ -61,7 +61,7 @@ export class Limits {
   readonly lanes: Lanes = new Lanes()
   readonly sessions: SessionLimits
   readonly pace: WritePace
-  /** Requests taken and not answered yet. */
+  /** The number of requests that were accepted and haven't been answered yet. */
   outstanding = 0
   /**
    * The write that most recently stopped counting as outstanding, which is the one whose reply is
@@ -77,9 +77,9 @@ export class Limits {
    * configuration in force.
    */
   outstandingLimit: number
-  /** Requests that wait to be taken, oldest first. */
+  /** The requests that the throttle has put on hold, oldest first. */
   readonly throttled: Map<Connection, ThrottledRequest> = new Map()
-  /** Connections from which nothing more is taken for now. */
+  /** The connections from which no more requests are accepted for now. */
   readonly heldBack: Set<Connection> = new Set()
   /**
    * Whether a throttled request may fit now. `release` looks at those requests only while this is
@@ -87,17 +87,17 @@ export class Limits {
    */
   mayTakeThrottled = false
   /**
-   * The monotonic time until which writes are refused, because the log of this member or of its
-   * leader may soon be unable to grow.
+   * The monotonic time until which writes are refused, because the disk of this member or of its
+   * leader may soon be too full for the transaction log.
    */
   writesRefusedUntilMs = 0
   readonly #metrics: Metrics
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
   readonly #onFreed: () => void
-  /** While this many requests are in process, others wait in order. */
+  /** While this many requests are in progress, further ones wait in the order of their arrival. */
   readonly #throttleMax: number
-  /** Larger requests count as large. */
+  /** A request above this size counts as large (largeRequestThreshold). */
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
   readonly #memory: MemoryBudget
@@ -203,7 +203,7 @@ export class Limits {
     if (isInLane) this.lanes.enter(weight)
   }
 
-  /** Whether a request has to wait before it is taken. */
+  /** Whether a request of this weight has to wait before it is accepted. */
   mustWait(weight: number): boolean {
     return this.isLaneFull(weight) || this.mustQueue()
   }
@@ -256,8 +256,8 @@ export class Limits {
   }
 
   /**
-   * Records that the leader has refused a write. Each refusal costs it a transaction, so further
-   * writes are refused here for a while.
+   * Records that the leader has refused a write. Each refusal costs the leader a transaction, so
+   * this member refuses further writes itself for a while.
    */
   refusedByLeader(nowMs: number): void {
     this.writesRefusedUntilMs = nowMs + ASKED_AGAIN_MS
@@ -296,12 +296,14 @@ export class Limits {
   }
 
   /**
-   * Whether to take nothing more of this connection for now. Each reason ends with output for the
-   * connection, a drained socket, a review of the memory or `unthrottle`, and is checked again then.
+   * Whether to stop accepting requests from this connection for now. The caller needn't poll. Each
+   * reason can only end with output for the connection, a drained socket, a memory review or
+   * `unthrottle`, and this is checked again after each of those.
    */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    // Requests that wait for nothing else are answered only when the connection is released.
+    // Hold a connection for its weight only while its oldest request waits for the member. Other
+    // requests are answered only after the connection is released, so it would wait forever.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
@@ -312,9 +314,10 @@ export class Limits {
 
   /**
    * Whether the next request of the connection is a large read for whose reply there is no room.
-   * A client gives up after two thirds of its timeout, and may have been idle for one third. So a
-   * read is overdue within a quarter. The quarters are aligned to the clock: reads that are served
-   * together share one version of a znode that changes often.
+   * Such a read can't wait long: a client gives up after two thirds of its timeout, and may have
+   * been idle for one third. So a read becomes overdue within a quarter of the timeout. The
+   * deadlines are aligned to the clock, so that waiting reads are served together, and share one
+   * version of a znode that changes often.
    */
   waitsForRoom({ session, waiting }: Connection): boolean {
     if (!this.#memory.isShortOfRoom) return false

@@ -1,6 +1,9 @@
 import type { Connection } from '../connection.ts'
 
-/** The size of a burst. A connection may use this much time's worth of its rate at once. */
+/**
+ * The size of a burst, as a time. A connection may use as much at once as its rate allows in this
+ * time.
+ */
 export const BURST_MS = 1000
 
 /** A token bucket for each connection. A request costs the time that it takes at the given rate. */
@@ -9,8 +12,8 @@ export class RateLimiter {
   readonly #dueMs = new WeakMap<Connection, number>()
 
   /**
-   * How long the connection has to wait after such a request. The result is 0 or less if it is
-   * within its rate.
+   * Returns how long the connection has to wait after a request that costs `costMs`. The result is
+   * 0 or less if it is within its rate.
    */
   waitMs(connection: Connection, costMs: number, nowMs: number): number {
     const dueMs = this.#dueMs.get(connection) ?? Number.NEGATIVE_INFINITY

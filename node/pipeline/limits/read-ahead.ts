@@ -16,7 +16,10 @@ const CHUNK_BYTES: number = 64 << 10
 
 export class ReadAhead {
   readonly #stream = new ByteStream()
-  /** The output that the client had taken at the last `add`, and its input since that changed. */
+  /**
+   * `#takenBytes` is how much output the client had read at the last `add`. `#addedBytes` is how
+   * much it has sent since it last read any.
+   */
   #takenBytes = 0
   #addedBytes = 0
   #creditBytes = 0
@@ -26,9 +29,9 @@ export class ReadAhead {
   }
 
   /**
-   * Whether the member may keep receiving. A backlog may take longer than the session timeout, and
-   * a client that can't finish its request meanwhile gives up. So the member keeps receiving, at
-   * half the rate at which it catches up.
+   * Whether the member may keep receiving. Working off the backlog may take longer than the session
+   * timeout, and a client that can't finish sending its request meanwhile gives up. So the member
+   * keeps receiving, at half the rate at which it works off the backlog.
    */
   get hasCredit(): boolean {
     return this.#creditBytes > 0

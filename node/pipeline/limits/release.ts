@@ -11,13 +11,17 @@ import { executeFrame } from '../receive.ts'
 import { answerInTurn } from '../replies.ts'
 import type { ThrottledRequest } from './limits.ts'
 
-/** Does the connection's pending work, at least one step of it, until it is blocked or yields. */
+/**
+ * Does the connection's pending work until the connection is blocked or has to yield to others. At
+ * least one step is always done.
+ */
 export function serve(pipeline: Pipeline, connection: Connection): void {
   const { output } = connection
   if (!connection.isOpen) return
   if (output.isPostponed) output.endPostponement()
   output.sendQueued()
-  // Without a role no request is taken. The connection is woken again when there is one.
+  // While the member has no role, it accepts no requests. The connection is woken again when the
+  // member has a role.
   if (!connection.isPausedFor(Pause.noRole) && endHold(pipeline, connection)) {
     // Requests that waited for a slow reader come first, and may hold the connection back again.
     serveWaiting(pipeline, connection, true)
@@ -26,7 +30,7 @@ export function serve(pipeline: Pipeline, connection: Connection): void {
   connection.adjustReading()
 }
 
-/** Returns whether the connection is free of back-pressure now. */
+/** Releases a connection from back-pressure if possible, and returns whether it is now free. */
 function endHold({ limits }: Pipeline, connection: Connection): boolean {
   if (!connection.isPausedFor(Pause.backPressure)) return true
   if (limits.throttled.has(connection)) limits.mayTakeThrottled = true
@@ -37,7 +41,7 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
 }
 
 /**
- * Called at the end of a turn. Wakes those of the connections that need not be held back any more.
+ * Called at the end of a turn. Wakes those of `connections` that no longer need to be held back.
  */
 export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
@@ -50,7 +54,10 @@ function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
   else pipeline.wake(connection)
 }
 
-/** Takes waiting requests in order. If time runs out, the next one continues in its own turn. */
+/**
+ * Executes the throttled requests in order. If the turn's time runs out, the next request continues
+ * in its connection's own turn.
+ */
 function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline
   const taken: Connection[] = []

@@ -78,8 +78,8 @@ export class SessionLimits {
 
   /**
    * Returns `ok` if the connection may set this watch, and otherwise the error for its client. A
-   * watch that it restores after a reconnect may exceed `session.maxWatches`. Clients ignore errors
-   * of setWatches, so they would wait for events that never come.
+   * watch that the client restores after a reconnect may exceed `session.maxWatches`. We allow that
+   * because clients ignore errors of setWatches, and would wait for events that never come.
    */
   watchRefusal(
     connection: Connection,
@@ -119,7 +119,8 @@ export class SessionLimits {
     const owned = this.#owned
     const applied = tree.ephemerals.countOf(session)
     if (owned.zxid !== changes.zxid) {
-      // An upper bound, because the exact number costs two look-ups for each pending change.
+      // Start with an upper bound, because the exact number costs two lookups for each pending
+      // change.
       Object.assign(owned, { zxid: changes.zxid, count: 0, before: changes.size, isExact: false })
     }
     if (!owned.isExact && applied + owned.before + owned.count >= maxEphemerals) {
@@ -136,7 +137,8 @@ export class SessionLimits {
 
   /**
    * Counts a request towards the rate of its session. Returns `ok`, or the error for its client.
-   * Without `session.refuseAboveRate` the request is taken, and the connection pauses after it.
+   * Without `session.refuseAboveRate`, a request above the rate is accepted, and the connection
+   * pauses after it.
    */
   rateRefusal(connection: Connection, type: number, nowMs: number): ErrorCode {
     if (FREE.has(type)) return ErrorCode.ok
@@ -158,8 +160,8 @@ export class SessionLimits {
 
   /**
    * Converts an error to one that the client knows. QuotaExceeded and ThrottledOp came with Apache
-   * 3.7. A client without the read-only byte of 3.4 is older, and node-zookeeper-client ends its
-   * process at an unknown code.
+   * 3.7. A client that doesn't send the read-only byte of 3.4 is too old to know them. That matters
+   * because node-zookeeper-client exits its process on an unknown code.
    */
   knownTo(connection: Connection, err: ErrorCode): ErrorCode {
     const { maxWatches, maxEphemerals } = this.#keys
@@ -174,9 +176,11 @@ export class SessionLimits {
 
   #wake(connection: Connection, limit: string): void {
     const nowMs = this.#ports.clock.monotonicMs()
-    // This wait is the client's own, so it does not count as latency of the member.
+    // The client caused this wait by exceeding its rate, so it does not count as latency of the
+    // member.
     connection.cameAtMs = nowMs
-    // Requests that wait would otherwise keep the session of a dead client alive.
+    // Disconnect a client that has been silent for a whole timeout. Otherwise its waiting requests
+    // would keep the session of a dead client alive.
     if (nowMs - connection.heardAtMs > (connection.session?.timeoutMs ?? 0) + BURST_MS) {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
       this.#onClosed()

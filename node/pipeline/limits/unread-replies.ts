@@ -1,4 +1,4 @@
-/** Clients that do not read what they are sent. */
+/** The limits for clients that do not read their replies and notifications. */
 import type { Connection } from '../connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
 
@@ -8,8 +8,8 @@ export const UNREAD_REPLIES_PAUSE_BYTES: number = 1 << 20
 export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
 
 /**
- * A client that does not read its replies gets no further ones. Withheld notifications do not
- * count, because they wait for its next request.
+ * Whether the client has so much unread output that its further requests must wait. Withheld
+ * notifications do not count, because they are sent only after the client's next request.
  */
 export function isUnread({ output }: Connection): boolean {
   if (output.isStreaming) return true

@@ -1,6 +1,7 @@
 /**
- * Slows heavy writers down while a voter catches up. Their writes wait in the leader's memory behind
- * the snapshot, so at full speed they would end each attempt.
+ * Slows heavy writers down while a voter catches up. The leader has to keep their writes in memory
+ * until that voter has received its snapshot. At full speed, that backlog would overflow, and every
+ * attempt to synchronise would fail.
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
@@ -9,9 +10,12 @@ import { RateLimiter } from './rate-limiter.ts'
 
 /** The initial rate is chosen so that one connection would take this long to fill the backlog. */
 const FILL_SECONDS = 20
-/** The lowest rate. Locks and registrations stay far below it. */
+/** The lowest rate. The writes for locks and service registrations stay far below this rate. */
 const LEAST_BYTES_PER_SECOND: number = 32 << 10
-/** How long a rate applies without being renewed, because the voter may never return. */
+/**
+ * How long a rate limit applies unless it is renewed. It has to expire, because the voter may never
+ * return.
+ */
 const LASTS_MS = 10_000
 
 export class WritePace {
@@ -57,8 +61,8 @@ export class WritePace {
     if (bytesPerSecond === 0) return
     const waitMs = Math.min(
       this.#rate.waitMs(connection, (sizeBytes * 1000) / bytesPerSecond, nowMs),
-      // Limit the pause, because the client's pings wait too and it must not think that the server
-      // is silent.
+      // Limit the pause, because the client's pings wait too, and the client must not conclude that
+      // the server is dead.
       (connection.session?.timeoutMs ?? 0) / 4,
     )
     this.#rate.take(connection, waitMs, nowMs)

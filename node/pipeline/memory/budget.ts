@@ -1,10 +1,11 @@
 /**
- * One budget for all that clients can make a member hold (docs/reference/limits.md). The tree has
- * a fixed part of it. Clients have the rest, and what the tree leaves free.
+ * One budget for all the memory that clients can make a member use (docs/reference/limits.md). The
+ * tree has a fixed part of it. Clients get the rest, plus whatever the tree doesn't use of its
+ * part.
  *
- * Exact sums would slow every request down. So requests and replies only use up a credit, which is
- * no larger than the free memory. Then a review measures all holders, lets `policy.ts` decide, and
- * carries the decision out.
+ * Exact sums would slow every request down. So requests and replies are only subtracted from a
+ * credit, which is no larger than the free memory. When the credit is used up, a review measures
+ * all connections (the holders), lets `policy.ts` decide, and carries the decision out.
  */
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
@@ -23,7 +24,7 @@ const UNREAD_PART: number = 1 / 8
 /** Shared replies may use this share of the memory that clients leave free, up to a fixed size. */
 const SHARED_PART: number = 1 / 8
 const SHARED_MAX_BYTES: number = 256 << 20
-/** The minimum for the size limit of a reply, which fits one value of the largest usual size. */
+/** The lower bound for `replyMaxBytes`. It is enough for one value of the largest usual size. */
 const REPLY_LEAST_BYTES: number = 3 << 19
 /**
  * How soon the budget is reviewed again while reads wait, because there may be no traffic to
@@ -44,7 +45,7 @@ interface Owner {
   readonly database: Database
   readonly sessionCount: number
   turn(work: () => void): void
-  /** The limits for clients may have changed. */
+  /** Called after each review, because the limits for clients may have changed. */
   onReview(): void
 }
 
@@ -58,7 +59,10 @@ export class MemoryBudget {
   /** The holdings of all clients, in the order of their arrival. */
   readonly #holdings = new Map<Holder, Holding>()
   #dropped: { readonly holder: Holder; readonly reason: string }[] = []
-  /** Output of dropped holders. A socket releases it only when the round of the event loop ends. */
+  /**
+   * The memory of the output of holders that were just dropped. Their sockets release it only when
+   * the round of the event loop ends.
+   */
   #pinnedBytes = 0
   #creditBytes = 0
   #decision: MemoryDecision<Holding>
@@ -97,7 +101,10 @@ export class MemoryBudget {
     return clientBytes + Math.max(0, dataBytes - this.#owner.database.tree.footprintBytes)
   }
 
-  /** The watch memory from which the largest holders get no further watches. */
+  /**
+   * Once all watches together use this much memory, the clients with the most watches get no
+   * further ones.
+   */
   get watchesMaxBytes(): number {
     return this.#decision.admission.watchesMaxBytes
   }
@@ -127,8 +134,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether the kernel holds a lot of memory for sockets. It would keep that memory for a socket
-   * that is only closed rather than reset.
+   * Whether the kernel uses a lot of memory for socket buffers. If so, sockets must be reset,
+   * because the kernel keeps the buffers of a socket that is only closed.
    */
   get areSocketsLarge(): boolean {
     return this.#areSocketsLarge
@@ -155,15 +162,19 @@ export class MemoryBudget {
     return !this.isShortOfRoom || (isOverdue && this.#decision.largeReads === 'delayed')
   }
 
-  /** The output in the holder's socket, with the kernel's part if that is what fills the memory. */
+  /**
+   * Returns the size of the unsent output in the holder's socket. It includes the kernel's buffer
+   * if such buffers are what fills the memory.
+   */
   socketBytesOf(holder: Holder): number {
     if (!this.#areSocketsLarge || !this.isShortOfRoom) return holder.socketBytes()
     return this.#holdings.get(holder)?.undeliveredBytes ?? holder.socketBytes()
   }
 
   /**
-   * Makes room for large output that can't wait. If dropping others frees nothing in time, the
-   * holder itself is dropped.
+   * Called before large output that can't wait is sent. If the holders that were already dropped
+   * still pin too much memory, dropping more would free nothing in time, so this holder itself is
+   * dropped.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
     const { pinnedMaxBytes, usedBytes } = this.#decision
@@ -190,7 +201,7 @@ export class MemoryBudget {
     if (this.#creditBytes < 0) this.review()
   }
 
-  /** Whether the holder may set a new watch that needs this much. */
+  /** Whether the holder may set a new watch that needs `bytes` of memory. */
   admitsWatch(holder: Holder, bytes: number): boolean {
     if (this.#owner.database.watches.holdLessThan(this.watchesMaxBytes)) return true
     const { clientWatchesMaxBytes, exemptFromWatchLimit } = this.#decision.admission
@@ -199,8 +210,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether a connection is admitted. Connections pass even when sessions don't, so that probes and
-   * `zk status` keep working.
+   * Whether a connection is admitted. An address may still connect when it can't open sessions, so
+   * that probes and `zk status` keep working.
    */
   admitsConnection(address: string): boolean {
     if (!this.#decision.admission.refusedConnections.has(address)) return true

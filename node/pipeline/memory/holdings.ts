@@ -23,11 +23,14 @@ export interface Holder {
   sentBytes(): number
   socketBytes(): number
   /**
-   * Called when the client has read output that had been waiting, or has sent bytes that are now
-   * waiting.
+   * Called when the client shows that it is alive, by reading output that had been waiting or by
+   * sending more bytes.
    */
   onSignOfLife?(): void
-  /** The timeout of its session, if only a sign of life can keep that session from expiring. */
+  /**
+   * Returns the timeout of the holder's session if the session will expire unless `onSignOfLife` is
+   * called.
+   */
   endangeredTimeoutMs?(nowMs: number): number | undefined
   /** Called when there may be room for more of the holder's output. */
   continueLongReply?(): void
@@ -48,7 +51,10 @@ export class Holding implements MemoryUsage {
   kernelBytes = 0
   stillMs = 0
   reader: MemoryUsage['reader'] = 'unknown'
-  /** All output that the kernel has taken, and what it still had of that when we last looked. */
+  /**
+   * The total output that the kernel has accepted, and how much of it was still in the kernel's
+   * send queue at the last check.
+   */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined
   /**
@@ -57,7 +63,7 @@ export class Holding implements MemoryUsage {
    */
   #isBehind = false
   #movedAtMs = 0
-  /** The time of the first `checkForStall` since the output last moved. */
+  /** The time of the first `checkForStall` since the client last read any output. */
   #suspectedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(holder: Holder) {
@@ -73,7 +79,10 @@ export class Holding implements MemoryUsage {
     return this.#isBehind
   }
 
-  /** An upper bound for the output in its socket and in the kernel, also between two reviews. */
+  /**
+   * An upper bound for the output that is waiting in the holder's socket and in the kernel. It is
+   * also valid between two reviews.
+   */
   get undeliveredBytes(): number {
     return this.holder.sentBytes() - this.#takenBytes + this.kernelBytes
   }
@@ -103,8 +112,8 @@ export class Holding implements MemoryUsage {
   }
 
   /**
-   * Checks whether the client has stopped reading. Call this only while the kernel is asked
-   * regularly. Otherwise a slow reader looks stalled.
+   * Checks whether the client has stopped reading. Call this only while the kernel's socket queues
+   * are being read regularly. Otherwise a slow reader looks stalled.
    */
   checkForStall(nowMs: number): void {
     if (this.#suspectedAtMs < this.#movedAtMs) this.#suspectedAtMs = nowMs
@@ -112,9 +121,9 @@ export class Holding implements MemoryUsage {
   }
 
   /**
-   * Whether the client has read any output. A socket reports only complete writes, and Linux takes
-   * more only when a third of its buffer is free. For a slow reader that can take many seconds, so
-   * the kernel's own queue counts too.
+   * Whether the client has read any output. A socket reports only complete writes, and Linux
+   * accepts more data only when a third of its buffer is free. For a slow reader that can take many
+   * seconds, so a change in the kernel's send queue counts as progress too.
    */
   #hasMoved(takenBytes: number, queues: SocketQueues | undefined): boolean {
     const before = this.#sendQueueBytes

@@ -1,12 +1,13 @@
 /**
  * Decides when to ask the kernel whether clients with full sockets are still reading. The answer
- * lists every socket, and blocks the member for about 8 ms per thousand of them. So it is needed
- * only if such a client is about to lose its session, or may be disconnected to free memory.
+ * lists every socket, and blocks the member for about 8 ms per thousand of them. So we ask only if
+ * such a client is about to lose its session, or may be disconnected to free memory.
  */
 import type { Holding } from './holdings.ts'
 
 /**
- * After this time without progress, a socket counts as still. Checks are at least this far apart.
+ * A socket whose client has read nothing for this long counts as still, that is, as a candidate for
+ * a check. Checks are at least this far apart.
  */
 const STILL_MS = 500
 /**
@@ -15,8 +16,8 @@ const STILL_MS = 500
  */
 const CHECKS_PER_TIMEOUT = 5
 /**
- * The share of the clients' memory from which still sockets are checked. It is half the share at
- * which stalled clients are disconnected.
+ * Still sockets are checked once they hold this share of the clients' memory. It is half the share
+ * at which stalled clients are disconnected.
  */
 const CONTESTED_PART: number = 1 / 8
 

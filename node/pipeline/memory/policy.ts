@@ -2,11 +2,13 @@
  * The memory policy for clients: one pure function from measurements to a decision.
  *
  * Replies can wait, so they are slowed down long before memory runs out. Clients are disconnected
- * only for what cannot wait: watches, connections, notifications and requests that have arrived.
+ * only over memory that can't be deferred: watches, connections, notifications, and requests that
+ * have already arrived.
  *
- * Each call of `clients.limit` in `decide` is one reason for a disconnect. Two more can't wait for
- * a review: `limitUnread` for the output of a single client, and `MemoryBudget.beforeLargeOutput`
- * when disconnecting other clients would free their memory too late.
+ * Each call of `clients.limit` in `decide` is one reason for a disconnect. Two more reasons can't
+ * wait for a review, and are handled elsewhere. `limitUnread` limits the output of a single client,
+ * and `MemoryBudget.beforeLargeOutput` applies when disconnecting other clients would free their
+ * memory too late.
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
@@ -16,8 +18,8 @@ export const SMALL_OUTPUT_BYTES: number = 16 << 10
 export const STALLED_MS = 5000
 
 /**
- * Thresholds, as shares of the room for replies. From this one on, large replies are streamed from
- * the tree.
+ * Once replies use this share of the room for replies, large ones are streamed from the tree
+ * instead of being copied.
  */
 const STREAMED_PART: number = 1 / 4
 /** From this share of the clients' memory on, large reads are delayed for a limited time. */
@@ -25,9 +27,9 @@ const DELAYED_PART: number = 1 / 2
 /** From this share of the clients' memory on, large reads wait until there is room. */
 const STOPPED_PART: number = 3 / 4
 /**
- * Two thresholds, as shares of the clients' memory. When connections and watches reach the first,
- * the largest holders get no more. Above the second they are disconnected, so that requests and
- * replies keep the rest.
+ * Two thresholds, as shares of the clients' memory. When connections and watches together reach the
+ * first, the clients that hold the most get no more. Above the second, those clients are
+ * disconnected, so that the rest stays available for requests and replies.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
@@ -37,11 +39,14 @@ const RETAINED_PART: number = 3 / 4
  */
 const READ_AHEAD_PART: number = 1 / 2
 /**
- * A client, an address or all stalled clients count as the cause of a shortage above this share of
- * the memory.
+ * A client, an address or all stalled clients together count as the cause of a shortage if they use
+ * more than this share of the clients' memory.
  */
 const CAUSE_PART: number = 1 / 4
-/** Clients are disconnected until the sum is this share below its limit, so that it stays there. */
+/**
+ * Clients are disconnected until the total is this share below its limit, so that it doesn't exceed
+ * the limit again right away.
+ */
 const HYSTERESIS_PART: number = 1 / 8
 /** The next review comes when clients have added this share of their memory. */
 const CREDIT_PART: number = 1 / 8
@@ -57,8 +62,8 @@ const SMALL_PART: number = 1 / 128
 /** No client is disconnected for buffers of this size. */
 const TRIVIAL_BYTES: number = 4 << 10
 /**
- * When clients are ranked, their buffers count once more for each such period without progress, up
- * to `STALLED_MS`.
+ * When clients are ranked, the size of a client's buffers is added once more for each such period
+ * in which it has read nothing, up to `STALLED_MS`.
  */
 const AGE_STEP_MS = 250
 
@@ -76,8 +81,8 @@ export interface MemoryUsage {
   /** How long the client has had buffers without reading any output. */
   readonly stillMs: number
   /**
-   * Whether the client reads its output. It is `unknown` if no output has had to wait for it, or
-   * only very recently.
+   * Whether the client reads its output. It is `unknown` if no output has had to wait for the
+   * client, or if the wait has only just begun.
    */
   readonly reader: 'reading' | 'stalled' | 'unknown'
 }
@@ -89,7 +94,10 @@ export interface Measurements<Client extends MemoryUsage> {
   readonly dataBytes: number
   /** By how much the process and its sockets are larger than `safeBytes`. Usually negative. */
   readonly excessBytes: number
-  /** Output of disconnected clients. Sockets release it when the round of the event loop ends. */
+  /**
+   * The memory of the output of clients that were just disconnected. Sockets release it when the
+   * round of the event loop ends.
+   */
   readonly pinnedBytes: number
   /** All clients, in the order of their arrival. */
   readonly clients: readonly Client[]
@@ -104,17 +112,21 @@ export interface Drop<Client> {
 
 /** Which clients may get further watches, sessions and connections. */
 export interface MemoryAdmission {
-  /** When all watches need this much, a client may only hold `clientWatchesMaxBytes`. */
+  /**
+   * Once all watches together need this much memory, each client may hold only
+   * `clientWatchesMaxBytes`.
+   */
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
   /**
-   * The addresses that are exempt from that limit. One of their sessions may be the largest, but
-   * many smaller ones elsewhere cause the shortage.
+   * The addresses that are exempt from `clientWatchesMaxBytes`. They use little memory in total.
+   * One of their sessions may be the largest, but the shortage is caused by many smaller sessions
+   * at another address.
    */
   readonly exemptFromWatchLimit: ReadonlySet<string>
   readonly refusedSessions: ReadonlySet<string>
   readonly refusedConnections: ReadonlySet<string>
-  /** The amount of client memory at which no small session would be refused. */
+  /** How much memory clients would need so that no small session is refused. */
   readonly wantedBytes: number
 }
 
@@ -131,14 +143,14 @@ export interface MemoryDecision<Client> {
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number
   /**
-   * The limit for output of disconnected clients. Above it, disconnecting more would free their
-   * memory too late.
+   * The limit for `pinnedBytes`. Above it, disconnecting more clients would free their memory too
+   * late.
    */
   readonly pinnedMaxBytes: number
   readonly admission: MemoryAdmission
   /** True if the process has used up half of the margin between `safeBytes` and its limit. */
   readonly isCritical: boolean
-  /** The decision holds until clients have added this much. */
+  /** The decision stays valid until clients have used this much more memory. */
   readonly creditBytes: number
 }
 
@@ -164,11 +176,13 @@ export function decide<Client extends MemoryUsage>(
     Math.max(buffersLeastBytes, allMaxBytes - clients.sums.all + clients.sums.output)
   const filledPart = (pinned: number): number =>
     Math.max((clients.sums.output + pinned) / roomBytes(), clients.sums.unread / unreadMaxBytes)
-  // A client in a long pause keeps its connection unless others need what it holds.
+  // A stalled client, which may just be in a long pause, keeps its connection unless other clients
+  // need its memory.
   const isInTheWay = filledPart(0) > DELAYED_PART
   const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
   clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
-  // A single client has a limit of its own (`unread-replies.ts`).
+  // Never drop the last client for this reason, because a single client has a limit of its own
+  // (`unread-replies.ts`).
   clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
 
@@ -225,7 +239,10 @@ class Clients<Client extends MemoryUsage> {
     for (const client of all) this.#count(client, 1)
   }
 
-  /** If the sum is above the limit, drops clients in this order until it is somewhat below. */
+  /**
+   * If the total of this `kind` is above `maxBytes`, drops clients in the given order until it is
+   * somewhat below.
+   */
   limit(
     kind: Exclude<Kind, 'buffers'>,
     maxBytes: number,
@@ -255,8 +272,8 @@ class Clients<Client extends MemoryUsage> {
 
 /**
  * Ranks clients by their buffers. Those that have held the most for the longest time come first, so
- * that a client in the middle of one large request does not outrank stalled ones. Watches above
- * `giantBytes` count as stalled buffers.
+ * that a client in the middle of one large request does not outrank stalled ones. If a client's
+ * connection and watches need more than `giantBytes`, they count like stalled buffers.
  */
 function byBuffers<Client extends MemoryUsage>(
   all: readonly Client[],

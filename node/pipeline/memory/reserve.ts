@@ -1,10 +1,11 @@
 /**
- * The part of the tree's memory that only coordination may use: small ephemeral znodes, their
- * parents, and counters. An administrator can also use it to stop a writer with a quota or an ACL.
+ * The part of the tree's memory that is reserved for coordination, such as locks: small ephemeral
+ * znodes, their parents, and counters. An administrator can also use it to set a quota or an ACL
+ * that stops the client that is filling the tree.
  *
  * A session may hold a fixed share of what is still free. So each greedy session gets less than the
- * one before, and a modest one always finds some (Choudhury and Hahne, "Dynamic queue length
- * thresholds for shared-memory packet switches").
+ * one before, and there is always some left for a modest one (Choudhury and Hahne, "Dynamic queue
+ * length thresholds for shared-memory packet switches").
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { parentLength } from '../../../lib/wire/path-bytes.ts'
@@ -16,32 +17,33 @@ import type { PendingNode } from '../pending-nodes.ts'
 const SESSION_PART: number = 1 / 64
 const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
 /**
- * The size of a value that fits an epoch, a count, or the address that Curator writes by default.
+ * The size limit for a tiny value, which is enough for an epoch, a count, or the address that
+ * Curator writes by default.
  */
 export const TINY_VALUE_MAX_BYTES = 40
 export const PATH_MAX_BYTES = 1024
 /** The growth that is allowed for a quota or a short ACL. */
 const RULE_MAX_BYTES: number = 4 << 10
 /**
- * How many empty znodes a session may create before an ephemeral one proves that they are parents
- * of a lock.
+ * How many unproven parents a session may have. These are empty znodes that it has created, before
+ * a new ephemeral znode proves that they are the parents of a lock.
  */
 const UNPROVEN_MAX = 16
 /**
- * A session may exceed that number while all unproven parents together are below this share,
- * because Curator starts all its recipes at once.
+ * A session may exceed `UNPROVEN_MAX` while all unproven parents together use less than this share
+ * of the reserve, because Curator starts all its recipes at once.
  */
 const UNCOUNTED_PART: number = 1 / 8
 /**
- * All unproven parents together may take half of the reserve, but only a quarter if they have this
- * many siblings.
+ * All unproven parents together may take half of the reserve. For a new one that has more than this
+ * many siblings, the limit is a quarter.
  */
 const MANY_CHILDREN = 1000
 
 interface Account {
   readonly session: SessionId
   bytes: number
-  /** Parents that it has created since its last ephemeral znode. */
+  /** The parents that the session has created since its last ephemeral znode. */
   readonly unproven: Set<Grant>
 }
 
@@ -114,8 +116,9 @@ export class Reserve {
     })
     const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
-    // Prefer paths that are already started. Otherwise many concurrent locks would each create half
-    // of their path, and none its ephemeral znode.
+    // Even above the limit, let a session continue a path that it has started. Otherwise many
+    // concurrent locks would each create half of their path, and none would get as far as its
+    // ephemeral znode.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
       if (grant === undefined || !account.unproven.has(grant)) return false
@@ -125,7 +128,10 @@ export class Reserve {
     return this.#unprovenBytes < this.sizeBytes / (hasManySiblings ? 4 : 2)
   }
 
-  /** The session that makes a znode larger takes over what others were granted for it. */
+  /**
+   * Charges a znode's growth to the session. The session also takes over what other sessions were
+   * charged for that znode.
+   */
   #grant(account: Account, { growthBytes, path }: PendingNode): Grant {
     const grant = { account, bytes: growthBytes + this.#release(path, Number.POSITIVE_INFINITY) }
     account.bytes += grant.bytes
@@ -134,7 +140,7 @@ export class Reserve {
     return grant
   }
 
-  /** Returns the bytes that were released. */
+  /** Refunds up to `mostBytes` of the grant for a path, and returns the refunded amount. */
   #release(path: string, mostBytes: number): number {
     const grant = this.#grants.get(path)
     if (grant === undefined) return 0

@@ -1,17 +1,21 @@
 /**
- * A session outlives its connection, on every member. So a client that opens sessions and abandons
- * them fills memory that no disconnection frees, and must be refused beforehand.
+ * Limits the number of sessions. A session outlives its connection, and uses memory on every
+ * member. So a client that opens sessions and abandons them fills memory that disconnecting it
+ * wouldn't free. Its new sessions must be refused instead.
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
 /** The memory of a session on the leader, which needs the most. */
 const SESSION_BYTES = 512
 /**
- * An address isn't an offender if it has opened at most this many sessions since the total became
- * high.
+ * An address that has opened fewer than this many sessions since the total became high isn't
+ * considered the cause.
  */
 const FEW = 100
-/** Other addresses may keep opening sessions up to this multiple of the limit. */
+/**
+ * Addresses that aren't the cause may keep opening sessions, until the total reaches this multiple
+ * of the limit.
+ */
 const FOR_OTHERS = 1.25
 
 export class SessionCount {

@@ -17,7 +17,10 @@ export interface SystemMemory {
   usedBytes(safeBytes: number): number
   /** Buffers of all sockets in the kernel, if they count towards the limit. */
   socketBytes(): number
-  /** The buffers for each `address:port` of a peer, even if they do not count. This takes milliseconds. */
+  /**
+   * The kernel's buffers for each peer's `address:port`, even if they don't count towards the
+   * limit. This takes milliseconds.
+   */
   socketBytesByPeer(): ReadonlyMap<string, SocketQueues>
 }
 

@@ -1,6 +1,6 @@
 /**
- * Decides whether a write may make the tree larger, by its net size and with all writes in flight.
- * A leader or standalone server creates one instance for each role.
+ * Decides whether a write may make the tree larger. It considers the write's net growth, and that
+ * of all writes in flight. A leader or standalone server creates one instance for each role.
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
@@ -55,9 +55,11 @@ export class TreeGrowth {
       return sizeBytes + growthBytes <= limitBytes + reserveBytes * OVERSHOOT
     }
     if (this.#reserve?.sizeBytes !== reserveBytes) {
-      // A lowered limit or Apache's leader may have left a larger tree. It needs locks too.
+      // The tree may already exceed the limit and the reserve, after the limit was lowered or under
+      // an Apache leader. Locks must still work then, so the reserve starts at the current size.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      // A fluctuating limit must not add one reserve after another.
+      // Never move the start of the reserve up, or a fluctuating limit would add one reserve after
+      // another.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
       this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }

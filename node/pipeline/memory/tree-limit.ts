@@ -9,8 +9,8 @@ import type { Database } from '../../tree/database.ts'
 /** A tree counts as nearly full from this share of its limit on. */
 const NEARLY = 0.9
 /**
- * The step by which the tree gives up memory for many small sessions. It gives up at most a
- * quarter.
+ * When many small sessions need memory, the tree's limit is lowered in steps of this share. It is
+ * lowered by at most a quarter.
  */
 const STEP: number = 1 / 32
 const STEPS_MAX = 8
@@ -25,7 +25,10 @@ export interface VoterLimit {
 }
 
 export class TreeLimit {
-  /** On a leader, the smallest limit of the other voters. On a learner, the leader's decision. */
+  /**
+   * On a leader, the smallest limit of the other voters. On a learner, the limit that its leader
+   * has announced.
+   */
   ofOthers: VoterLimit | undefined = undefined
   /** The number of writes refused since the start. */
   refusedWrites = 0
@@ -48,7 +51,8 @@ export class TreeLimit {
   get ownBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     const bytes = Math.floor((dataBytes - reserveBytes) * (1 - this.#leftPart))
-    // ACL lists are on the heap, which does not grow with a limit that is raised in place.
+    // ACL lists are on the JavaScript heap, whose limit doesn't grow when the memory limit of a
+    // running member is raised.
     const isHeapFull = this.#owner.database.tree.acls.footprintBytes >= this.#heapLimitBytes
     return isHeapFull ? Math.min(bytes, this.#heapLimitBytes) : bytes
   }

@@ -6,7 +6,7 @@ import type { Sighting } from './whereabouts.ts'
 const EXPIRIES_KEPT = 200
 
 export interface Expiry {
-  /** Wall clock. */
+  /** When the session expired, by the wall clock. */
   readonly atMs: number
   readonly session: SessionId
   readonly timeoutMs: number
@@ -20,14 +20,14 @@ export interface Expiry {
   readonly identity: string | undefined
   readonly member: PeerId | undefined
   readonly cause: ExpiryCause | 'unknown'
-  /** The cause, for an administrator. */
+  /** The cause, explained in a sentence for an administrator. */
   readonly why: string
 }
 
 export class RecentExpiries {
   readonly #expiries: Expiry[] = []
 
-  /** The newest comes first. */
+  /** The recent expiries, newest first. */
   get all(): readonly Expiry[] {
     return this.#expiries.toReversed()
   }

@@ -1,15 +1,15 @@
 /**
  * Counts the load by path in a table of fixed size. A path that finds no free slot is counted for
  * its nearest ancestor that has one. So a million different paths still show up as their subtree,
- * and a busy path almost always gets a slot before they are used up.
+ * and a busy path almost always gets a slot before the table is full.
  */
 import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { Tally } from './tally.ts'
 
 /**
- * The number of slots. Znodes of the first two levels have the same number again, so that a deep
- * subtree can't hide the others.
+ * The number of slots. Znodes of the first two levels may use twice this number, so that one deep
+ * subtree can't take all slots and hide the others.
  */
 export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
@@ -87,7 +87,8 @@ export class PathTallies {
         rows.push({ path, below, ...tally.per(seconds) })
       } else parent?.below.add(tally)
     }
-    // Parents were made before their children.
+    // Go backwards, so that children are added to their parents first. Parents were created before
+    // their children.
     for (const branch of all.reverse()) {
       place(branch, branch.own, false)
       place(branch, branch.below, true)

@@ -1,6 +1,6 @@
 /**
- * Counts the load by client and by path, for `/commands/top`. It counts only for a few seconds after
- * a query: otherwise `counts` is undefined, and a request costs one comparison.
+ * Counts the load by client and by path, for `/commands/top`. It counts only for a few seconds
+ * after a query. At other times `counts` is undefined, and a request costs just one comparison.
  */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { largest } from '../../../lib/base/largest.ts'
@@ -139,8 +139,8 @@ export class Counts {
   top(seconds: number): MemberTop {
     const tallies: [Client | string, Tally][] = []
     for (const [client, tally] of this.#connections) {
-      // Closed connections count for their address, because thousands of short sessions reveal
-      // their origin only together.
+      // Add closed connections to their address. Thousands of short connections are each too small
+      // to show up, but their total reveals the source.
       if (client.isOpen) tallies.push([client, tally])
       else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
     }
@@ -167,7 +167,10 @@ export class Counts {
     return tally
   }
 
-  /** Returns the tally of an address. `more` is the room that is left for further addresses. */
+  /**
+   * Returns the tally of an address. `more` is how many addresses beyond `ADDRESSES_MAX` may get
+   * their own tally.
+   */
   #ofAddress({ remote: { address } }: Client, more: number): Tally {
     const addresses = this.#addresses
     const key =

@@ -11,7 +11,10 @@ export type Stage = 'queue' | 'execution' | 'order' | 'log' | 'quorum' | 'leader
 
 type Role = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
-/** The time of a request before it began to wait for the ensemble or for its turn. */
+/**
+ * The time that a request spent in the queue and in its checks, before it began to wait for the
+ * ensemble or for its turn.
+ */
 interface Before {
   readonly queue: number
   readonly execution: number
@@ -29,8 +32,8 @@ const NO_TIME: Before = { queue: 0, execution: 0 }
 /** Times below this share of the threshold aren't remembered. */
 const NOTABLE_PART: number = 1 / 10
 /**
- * The limit of log lines per stage. One stall makes thousands of requests slow, and a separate
- * limit for each stage keeps the cause visible.
+ * The limit of log lines per stage in each period. One stall makes thousands of requests slow, and
+ * a separate limit for each stage keeps the cause visible.
  */
 export const LINES_PER_STAGE = 5
 const PERIOD_MS = 10_000
@@ -46,7 +49,9 @@ export class SlowRequests {
   readonly notableMs: number
   readonly #clock: Clock
   readonly #log: Log
-  /** The earlier times of each request, keyed by the request or by the frame of a deferred read. */
+  /**
+   * The times that `taken` has recorded, keyed by the request or by the frame of a deferred read.
+   */
   readonly #before = new WeakMap<object, Before>()
   #notedAtMs: number = Number.NEGATIVE_INFINITY
   #logWrite = { endedAtMs: Number.NEGATIVE_INFINITY, durationMs: 0 }
@@ -76,8 +81,8 @@ export class SlowRequests {
   }
 
   /**
-   * Logs a read, with the record bytes[start, end), whose `totalMs` has reached the threshold.
-   * `waited` says where it was before its execution.
+   * Logs a read whose `totalMs` has reached the threshold. Its record is bytes[start, end).
+   * `waited` is the stage in which it waited before it was executed.
    */
   read(
     connection: Connection,
@@ -100,8 +105,8 @@ export class SlowRequests {
   }
 
   /**
-   * Logs a write if it was slow. Its reply is sent in a turn that began `committedMs` after the
-   * turn that accepted it.
+   * Logs a write if it was slow. `committedMs` is the time from the turn that accepted the write to
+   * the turn that sends its reply.
    */
   written(
     connection: Connection,

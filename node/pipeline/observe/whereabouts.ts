@@ -14,7 +14,10 @@ import {
 /** The reasons for which a member closes the connection of a silent client. */
 export const NO_REQUEST = 'no request within the session timeout'
 export const NO_DATA = 'no data within the session timeout'
-/** One answer to a ping carries this many notes at most. The others wait for the next ones. */
+/**
+ * One answer to a ping carries this many notes at most. The remaining notes wait for the next
+ * pings.
+ */
 const REPORT_MAX = 500
 /** A connection that ends so soon after a stall of this member has probably ended because of it. */
 const AFTER_STALL_MS = 2000
@@ -22,11 +25,11 @@ const AFTER_STALL_MS = 2000
 /** A session's newest connection. `connectedAtMs` is a time of this member's monotonic clock. */
 export interface Sighting extends Omit<ClientNote, 'connectedAgoMs' | 'session'> {
   readonly connectedAtMs: number
-  /** The link on which another member has reported it. */
+  /** The link on which another member has reported this connection. */
   readonly link?: number
 }
 
-/** A connection of this member, as far as it matters here. */
+/** The facts about one of this member's own connections. */
 export interface OwnConnection {
   readonly address: string
   readonly identity: string
@@ -42,9 +45,15 @@ interface WhereaboutsOptions {
 
 export class Whereabouts {
   readonly #options: WhereaboutsOptions
-  /** Has no entry for the open connections of this member, which can be looked up. */
+  /**
+   * The newest known connection of each session. This member's open connections have no entry,
+   * because they can be looked up.
+   */
   readonly #sightings = new Map<SessionId, Sighting>()
-  /** The sessions whose news the leader lacks. Undefined unless this member is a learner. */
+  /**
+   * The sessions whose connection has changed since the last report to the leader. Undefined unless
+   * this member is a learner.
+   */
   #unreported: Set<SessionId> | undefined = undefined
   #stalledAtMs = Number.NEGATIVE_INFINITY
 
@@ -53,8 +62,8 @@ export class Whereabouts {
   }
 
   /**
-   * Called when the role changes. Forgets ended sessions, and lets a learner report all of its own
-   * again, because a new leader knows nothing yet.
+   * Called when the role changes. Forgets ended sessions. A learner will report all of its own
+   * sessions again, because a new leader knows nothing about them yet.
    */
   onRole(isLearner: boolean, attached: Iterable<SessionId>): void {
     for (const [session, sighting] of this.#sightings) {
@@ -107,7 +116,10 @@ export class Whereabouts {
     }
   }
 
-  /** The member on this link can no longer speak for the clients that it had. */
+  /**
+   * Called when the link to a member is lost, so that the member can no longer report on its
+   * clients.
+   */
   onLinkLost(link: number): void {
     for (const [session, sighting] of this.#sightings) {
       if (sighting.link === link) this.#lose(session, sighting)

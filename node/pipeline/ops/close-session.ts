@@ -60,10 +60,10 @@ function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: strin
 }
 
 /**
- * Whether the list of paths must be left out. Apache's members cannot read a transaction that is
- * longer than a request may be, neither from the leader nor from a log. Without the list they
- * delete the session's znodes themselves, with the same result. A character takes up to three
- * bytes.
+ * Whether the list of paths must be left out of a closeSession transaction. Apache's members cannot
+ * read a transaction that exceeds the size limit for requests, whether it comes from the leader or
+ * from a log. Without the list they delete the session's znodes themselves, with the same result.
+ * The limit is divided by three, because a character takes up to three bytes.
  */
 function isTooLong(paths: readonly string[], maxBytes: number): boolean {
   let length = 0
@@ -71,7 +71,10 @@ function isTooLong(paths: readonly string[], maxBytes: number): boolean {
   return length > maxBytes / 3
 }
 
-/** Znodes that the session owns, or has owned in a pending change; some appear more than once. */
+/**
+ * Yields the paths of the znodes that the session owns in the tree or in a pending change. A path
+ * may appear more than once.
+ */
 function* candidates({ changes, tree }: WriteChecks, sessionId: SessionId): Generator<string> {
   for (const node of tree.ephemerals.of(sessionId)) yield tree.path(node)
   for (const node of changes.ephemeralsOf(sessionId)) yield node.path

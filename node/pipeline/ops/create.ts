@@ -151,7 +151,8 @@ function checkMode(checks: WriteChecks, request: CreateRequest): ErrorCode {
   const { flags, ttlMs } = request
   if (!isCreateMode(flags)) return ErrorCode.badArguments
   if (!isTtlMode(flags)) {
-    // createTTL without a TTL mode would log a transaction that kills an Apache member on replay.
+    // Refuse createTTL without a TTL mode, because its transaction would crash an Apache member
+    // that replays it.
     const fits = request.type !== OpCode.createTtl && ttlMs < 0
     return fits ? ErrorCode.ok : ErrorCode.badArguments
   }

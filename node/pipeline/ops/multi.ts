@@ -27,7 +27,7 @@ export const multi: WriteOperation<readonly Part[], MultiTxn> = {
   audit: 'multiOperation',
 }
 
-/** A sub-request that has been read. It is checked in its turn. */
+/** A sub-request that has been read. It is checked later, after the parts before it. */
 interface Part {
   readonly operation: PartOperation
   readonly request: unknown
@@ -47,8 +47,8 @@ const PARTS: ReadonlyMap<number, PartOperation> = new Map<number, PartOperation>
 ])
 
 /**
- * Reads the sub-requests. Throws JuteError if the whole request fails with -5, and NoTransaction
- * where Apache fails before it has created a transaction.
+ * Reads the sub-requests. Throws JuteError if the whole request must fail with error -5. It throws
+ * NoTransaction in the cases where Apache fails without creating a transaction.
  */
 function read(reader: Reader): Part[] {
   const parts: Part[] = []
@@ -80,11 +80,11 @@ function readCreatePart(reader: Reader, type: number): CreateRequest {
   const isContainer = asked.flags === CreateMode.container
   if (type === OpCode.createTtl) {
     if (isTtlMode(asked.flags)) return asked
-    // In a multi, createTTL with a mode without a TTL acts as the create of that mode.
+    // In a multi, a createTTL whose mode has no TTL acts as an ordinary create with that mode.
     return { ...asked, type: isContainer ? OpCode.createContainer : OpCode.create, ttlMs: -1 }
   }
   if (!isCreateMode(asked.flags)) throw new JuteError(`create flags ${asked.flags}`)
-  // Apache fails to decode it, before it has created a transaction.
+  // Apache fails to decode a null ACL, before it has created a transaction.
   if (asked.acl === null) throw new NoTransaction('null ACL list')
   // A TTL mode without a TTL is as invalid as an unknown mode.
   if (isTtlMode(asked.flags)) throw new JuteError('a TTL mode without a TTL')
@@ -126,7 +126,8 @@ function prepare(
     if (typeof txn !== 'number' && 'acl' in txn && txn.acl !== OPEN_ACL) {
       if (txn.acl !== lastAcl) lastAclBytes = aclBytes(txn.acl)
       lastAcl = txn.acl
-      // The ids that `auth` stands for are repeated in each part.
+      // Limit the total size of the ACLs, because `auth` expands to all of the client's ids in each
+      // part.
       listBytes += lastAclBytes
       if (listBytes > checks.config.limits.maxBufferBytes) return ErrorCode.marshallingError
     }
@@ -162,7 +163,9 @@ export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
   return { type: OpCode.multi, txns }
 }
 
-/** Returns the type code of a part's result. All creates with a Stat use that of create2. */
+/**
+ * Returns the type code of a part's result. All creates that return a Stat use the code of create2.
+ */
 export function resultType(type: number): number {
   return type === OpCode.createContainer || type === OpCode.createTtl ? OpCode.create2 : type
 }

@@ -33,14 +33,17 @@ const LIST_MAX_BYTES = 500_000
 
 const requested = new EncodedPath()
 
-/** How much of a list is copied at once. A `Listing` for the rest needs a bit for each znode. */
+/**
+ * Returns how many bytes of a list of names are copied into the reply at once. The rest needs a
+ * `Listing`, which takes one bit for each znode in the tree, so it only pays off above that size.
+ */
 function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
 /**
- * Whether content is copied into the reply, which it is if it is short and the connection has room.
- * Otherwise it is streamed.
+ * Whether a value or list is copied into the reply. It is if it is short and the connection has
+ * room. Otherwise it is streamed.
  */
 function isCopied(output: Connection['output'], length: number): boolean {
   return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)

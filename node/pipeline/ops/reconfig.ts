@@ -97,7 +97,8 @@ function membershipOf(
   try {
     if (request.newMembers === null) return incremental(request, committed, multiAddress)
     const wanted = parseMembership(request.newMembers, multiAddress)
-    // Unless standalone mode is enabled, Apache demands a participant before it counts them.
+    // Apache answers an empty list with this error, unless standalone mode is enabled: it demands a
+    // participant before it counts the voters.
     if (wanted.members.length === 0 && (!features.standaloneEnabled || wanted.groups.length > 0)) {
       return ErrorCode.marshallingError
     }
@@ -131,7 +132,7 @@ function incremental(
     // Accept `server.4` as well as the bare id, which the help of zkCli.sh shows.
     const id = name.slice(name.lastIndexOf('.') + 1)
     if (!/^[+-]?\d+$/.test(id)) return ErrorCode.marshallingError
-    // A joiner must say where its clients connect.
+    // The line of a joining member must include a client address.
     if (!value.includes(';')) return ErrorCode.badArguments
     addLine(draft, `server.${id}`, value, multiAddress)
   }

@@ -1,4 +1,7 @@
-/** Every operation of the protocol: read this first. To add one, add its file and a line here. */
+/**
+ * The table of all operations of the protocol. Read this file first. To add one, add its file and a
+ * line here.
+ */
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { closeSession } from './close-session.ts'
 import { create, create2 } from './create.ts'

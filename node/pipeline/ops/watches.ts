@@ -100,7 +100,10 @@ interface WatchList {
   readonly mode: number
   /** Whether a confined user may have this watch. */
   readonly may: typeof mayRead
-  /** The event that the client has missed since that zxid. Persistent watches don't catch up. */
+  /**
+   * Returns the event that the client has missed since the zxid `since`, if any. Persistent watches
+   * have no such function, because missed events aren't sent for them.
+   */
   readonly missed?: (tree: DataTree, node: number, since: bigint) => EventType | undefined
 }
 
@@ -158,7 +161,8 @@ function rearm(
       const length = reader.range()
       const path = requested.ofRange(reader.view, reader.rangeStart, length)
       const node = missed === undefined ? NOT_FOUND : tree.find(path)
-      // The path of a znode is well-formed, and never contains the replacement character.
+      // Only a path that wasn't found can be malformed UTF-8, because the path of an existing znode
+      // is always well-formed and never contains the replacement character.
       if (node === NOT_FOUND) path.repair()
       if (subtrees !== undefined && !may(subtrees, path.text)) continue
       const event = missed?.(tree, node, since)

@@ -105,8 +105,8 @@ function multiParts(random: TestRandom): proto.MultiOp[] {
 }
 
 /**
- * An event precedes every reply that reflects its cause, and zxids never decrease (client.md "Reply
- * order").
+ * Checks that an event precedes every reply that reflects its cause, and that zxids never decrease
+ * (client.md "Reply order").
  */
 export function checkMonotonic(received: readonly Received[]): void {
   let newest = 0n
@@ -138,7 +138,7 @@ export function readsOf({ client, asked }: Asker): AnsweredRead[] {
   })
 }
 
-/** The reply matches the tree. */
+/** Checks that a reply matches the tree. */
 export function checkRead({ tree }: Database, { asked, err, body, zxid }: AnsweredRead): void {
   const id = tree.find(asked.path)
   const facts = (): object => ({ ...asked, zxid, err })

@@ -40,13 +40,16 @@ export class TestClient implements Transport {
   timeoutMs = 0
   isEnded = false
   isPaused = false
-  /** False: output stays in the member's queue until `drain`. */
+  /** If false, output stays in the member's queue until `drain` is called. */
   isReading = true
   receivedBytes = 0
   /** Pretends that this many more bytes wait in the member's queue. */
   otherQueuedBytes = 0
   #isConnecting = false
-  /** Output held by the member's side of the socket, and a copy from when it was handed over. */
+  /**
+   * The output that the member's side of the socket still holds, each with a copy that was made
+   * when it was sent.
+   */
   #queued: { readonly held: Uint8Array; readonly bytes: Uint8Array }[] = []
   #takenOfFirst = 0
   #queuedBytes = 0
@@ -158,7 +161,7 @@ export class TestClient implements Transport {
     this.push(this.requestFrame(Xid.ping, OpCode.ping, () => {}))
   }
 
-  /** The client's machine has failed. */
+  /** Simulates a failure of the client's machine. */
   cut(): void {
     this.isEnded = true
     this.member.pipeline.turn(() => this.connection.close('the connection broke'))
@@ -230,7 +233,8 @@ export class TestClient implements Transport {
     this.session = sessionId(id)
     this.timeoutMs = timeOut
     const { database, pipeline } = this.member
-    // A local session that becomes global may move before its transaction is applied there.
+    // The member may not know the session yet: a local session that becomes global may move here
+    // before this member has applied its createSession.
     const mayBeLocal = pipeline.config.sessions.localEnabled || pipeline.config.client.tlsRequired
     const isKnown = id === 0n || mayBeLocal || database.sessions.has(this.session)
     invariant(isKnown, 'a session is told of when its transaction is applied')
@@ -253,8 +257,8 @@ export class TestClient implements Transport {
 }
 
 /**
- * Handles bytes from a member. Invalid ones are the member's fault, but it would take a JuteError
- * for the client's.
+ * Handles bytes from a member. Invalid bytes fail an invariant. If the JuteError propagated, the
+ * member would blame the client for it.
  */
 export function take(answers: AnswerFrames, bytes: Uint8Array): void {
   try {
@@ -265,7 +269,10 @@ export function take(answers: AnswerFrames, bytes: Uint8Array): void {
   }
 }
 
-/** In pieces, because a string that grows by single characters keeps an object for each. */
+/**
+ * Decodes bytes in pieces, because a string that grows by single characters keeps an object for
+ * each.
+ */
 function latin1(bytes: Uint8Array): string {
   let text = ''
   for (let at = 0; at < bytes.length; at += 4096) {

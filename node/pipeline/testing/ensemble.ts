@@ -31,7 +31,7 @@ interface OpenSync {
 }
 
 export class TestEnsemble {
-  /** The first one is the leader until that changes. */
+  /** The members. The first one is the initial leader. */
   readonly members: TestMember[] = []
   /** Everything that was committed. */
   readonly history: WriteRequest[] = []
@@ -66,7 +66,9 @@ export class TestEnsemble {
     return this.members[this.#leading]!
   }
 
-  /** Links have the index of their learner. */
+  /**
+   * The links to the learners. Each link is identified by the index of its learner in `members`.
+   */
   get #links(): number[] {
     return [...this.members.keys()].filter(i => i !== this.#leading)
   }

@@ -46,7 +46,10 @@ export const JAAS_PATH = '/jaas.conf'
 const JAAS =
   'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };'
 
-/** Reading a configuration takes longer than many tests with a new member. */
+/**
+ * A cache of configurations, because parsing one takes longer than many of the tests that create a
+ * member.
+ */
 const configs = new Map<string, Config>()
 
 /** The configuration with these keys; without `serverId` that of a standalone member. */
@@ -77,7 +80,7 @@ export const NO_LOG: Log = {
   error: () => {},
 }
 
-/** No real hash: ids only have to differ where their credentials do. */
+/** A fake hash. Ids only have to differ if their credentials do. */
 const COUNTING_HASH: Hash = {
   digest: (_algorithm, bytes) => {
     let sum = 7
@@ -143,7 +146,7 @@ class TestLog implements Proposals {
 
 export interface TestMemberSettings {
   readonly config?: Keys
-  /** Its id in an ensemble; absent: it is a standalone member. */
+  /** The member's id in an ensemble. Without it, the member is standalone. */
   readonly serverId?: number
   readonly hash?: Hash
   readonly superDigest?: string
