@@ -30,8 +30,8 @@ export interface MemoryShares {
    */
   readonly bufferBytes: number
   /**
-   * The memory for the writes in flight in each lane (`pipeline/limits/lanes.ts`). The leader holds
-   * several copies of the writes in all members' lanes.
+   * The memory for the writes in flight in each lane (`node/pipeline/limits/lanes.ts`). The leader
+   * holds several copies of the writes in all members' lanes.
    */
   readonly laneBytes: number
   /**

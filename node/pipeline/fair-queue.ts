@@ -41,8 +41,8 @@ const SLICE_MAX_MS = 500
 const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
 /**
- * A break lasts at least this share of the time of its first round. Otherwise a long first round
- * would leave time to accept only a few connections.
+ * If the first round of a break was long, the break may last longer, by this share of that round's
+ * time. Otherwise only a few connections would be accepted.
  */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
 /**

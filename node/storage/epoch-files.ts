@@ -142,8 +142,8 @@ export async function loadEpochs(
   }
   if (current !== verdict.current) await writeEpoch(disk, dir, EPOCH_FILES.current, verdict.current)
   if (verdict.isPromiseLost) {
-    // Don't write the assumed value. `answerEpoch` treats an assumed epoch as not binding, but a
-    // value in the file would be binding after the next start.
+    // Don't write the assumed value. It is only a guess, so the file stays as it is until the
+    // member really accepts an epoch.
     const reason = accepted === undefined ? 'is missing' : 'cannot be right'
     log.warn(`acceptedEpoch ${reason}, though there are transactions of an ensemble`, {
       file: `${dir}/${EPOCH_FILES.accepted}`,
