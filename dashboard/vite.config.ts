@@ -7,7 +7,7 @@ const ROOT = resolve(import.meta.dirname, '..')
 
 const config: UserConfig = defineConfig({
   root: import.meta.dirname,
-  // Relative, because a proxy may serve the page at another path than /dashboard/.
+  // Use relative URLs, because a proxy may serve the page at a path other than /dashboard/.
   base: './',
   build: {
     outDir: resolve(ROOT, 'dist', 'dashboard'),

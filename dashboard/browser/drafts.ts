@@ -8,8 +8,8 @@ export function hasDraft(): boolean {
 }
 
 /**
- * A hook that protects unsaved input. While `isChanged`, the user is asked before another view or
- * another page replaces it.
+ * A hook that protects unsaved input. While `isChanged` is true, the user must confirm before
+ * leaving the view or the page.
  */
 export function useDraft(isChanged: boolean): void {
   useLayoutEffect(() => {

@@ -1,4 +1,7 @@
-/** Moves the page to another member if its own member does not come back. */
+/**
+ * Redirects the browser to another member's dashboard if the member that served this page stays
+ * unreachable.
+ */
 
 import type { Member } from '../../lib/wire/live.ts'
 import { fallbackMembers } from '../state/ensemble.ts'
@@ -7,17 +10,19 @@ import { hashOf, routeOf } from '../state/route.ts'
 import type { Store } from './store.ts'
 
 /**
- * How long the page waits before it moves to another member. A restart takes less time than this.
+ * How long the page waits before it redirects to another member. A member that merely restarts is
+ * back sooner.
  */
 const MOVE_AFTER_MS = 3000
 const PROBE_MS = 1500
 
 /**
- * Counts the reasons to stay on this member, because unsaved input would be lost if the page moved.
+ * The number of active `holdPage` calls. While there are any, the page doesn't redirect, because
+ * unsaved input would be lost.
  */
 let held = 0
 
-/** Keeps the page here until the returned function is called. */
+/** Prevents the redirect to another member until the returned function is called. */
 export function holdPage(): () => void {
   held++
   return () => void held--
@@ -48,7 +53,8 @@ export function moveWhenLost(live: Store<Live>): void {
 }
 
 /**
- * Returns the first other member that answers, or undefined if none does, as behind a port-forward.
+ * Returns the first other member that answers, or undefined if none does. That happens, for
+ * example, if the browser reaches the page through a port-forward.
  */
 async function firstThatAnswers(members: readonly Member[]): Promise<Member | undefined> {
   for (const member of members) {

@@ -15,8 +15,8 @@ import { Store } from './store.ts'
 
 const RETRY_MS = 500
 /**
- * A member reports once a second. After this silence it is queried, and then the connection is
- * closed.
+ * A member reports once a second. After this much silence, the page sends it a query. If the member
+ * stays silent, the page closes the connection.
  */
 const SILENCE_MS = 4000
 const SAMPLE_MS = 1000

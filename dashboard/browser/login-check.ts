@@ -1,6 +1,6 @@
 /**
- * Looks for evidence that the password of a digest user is right. Servers accept every password:
- * a wrong one is just another identity, which no ACL names.
+ * Looks for evidence that the password of a digest user is right. Servers accept every digest
+ * password: a wrong password simply gives the session a different identity, which no ACL names.
  */
 import { childOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
@@ -14,8 +14,9 @@ const CHILDREN_MAX = 100
 const AT_ONCE = 50
 
 /**
- * Compares the ACLs that `member` and `anonymous` may see, first at `selected`, then from the root.
- * Returns why the password is in doubt; undefined if the user sees more than that session.
+ * Compares the ACLs that the logged-in session `member` and the session `anonymous` can read, first
+ * at `selected` and then from the root down. Returns undefined if the logged-in session can see
+ * more, which proves the password. Otherwise returns the reason to doubt the password.
  */
 export async function doubtAbout(
   user: string,
@@ -35,7 +36,8 @@ export async function doubtAbout(
       return
     }
     if (JSON.stringify(own) !== JSON.stringify(open)) isProven = true
-    // The right password would show the hash in this entry.
+    // This entry gives the user the admin permission, so with the right password the server
+    // wouldn't have hidden its hash.
     if (own.some(({ id, perms }) => id === `${user}:x` && perms & Perms.admin)) wrong ??= path
     const { children = [] } = (await member.getChildren(path).catch(() => undefined)) ?? {}
     for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childOf(path, name))
@@ -59,7 +61,8 @@ async function aclOf(zk: ZkClient, path: string): Promise<readonly AclEntry[] | 
     return (await zk.getAcl(path)).acl
   } catch (error) {
     if (hasCode(error, 'noNode')) return 'gone'
-    // Servers may close anonymous sessions.
+    // A closed session counts as denied, because servers that require a login close anonymous
+    // sessions.
     if (hasCode(error, 'noAuth', 'sessionClosedRequireSaslAuth') || zk.isOver) return 'denied'
     throw error
   }

@@ -1,4 +1,4 @@
-/** The part of node-forge that computes MD5, which browsers do not have. */
+/** Types for the part of node-forge that computes MD5. Browsers have no built-in MD5. */
 declare module 'node-forge/lib/md5.js' {
   interface Md5 {
     update(binary: string): Md5

@@ -62,7 +62,7 @@ const PORTS: Omit<ClientPorts, 'transport'> = {
     int: below => Math.floor((crypto.getRandomValues(new Uint32Array(1))[0]! / 2 ** 32) * below),
   },
   hash: {
-    // Only DIGEST-MD5 needs a hash.
+    // The algorithm is always MD5, because the client needs a hash only for SASL DIGEST-MD5.
     digest: (_algorithm, bytes) => {
       const text = Array.from(bytes, byte => String.fromCharCode(byte)).join('')
       const digest = md5.create().update(text).digest().getBytes()
@@ -78,7 +78,7 @@ export interface Login extends SaslUser {
 /** Thrown if the server has accepted a login whose password may nevertheless be wrong. */
 export class DoubtError extends Error {}
 
-/** Opens a session. A new one is opened when it expires. */
+/** Opens a session, which is renewed automatically when it expires. */
 function openSession(url: string, login?: Login): ZkClient {
   const { user = '', password = '', isSasl } = login ?? {}
   const asked = { operation: 'addAuth', path: undefined }
@@ -103,12 +103,14 @@ export class PageSession {
 
   constructor(url: string) {
     this.#url = url
-    // This deletes its ephemeral znodes at once, not after the timeout.
+    // Close the session when the user leaves, so that its ephemeral znodes are deleted at once
+    // instead of after the session timeout.
     addEventListener('pagehide', () => void this.#client?.close())
   }
 
   get client(): ZkClient {
-    // A server that refuses credentials ends the session for good.
+    // Open a new session if the old one has ended for good, which happens when a server refuses its
+    // credentials.
     if (this.#client === undefined || this.#client.isOver) {
       this.#user = undefined
       this.#client = openSession(this.#url)
@@ -122,8 +124,9 @@ export class PageSession {
   }
 
   /**
-   * Opens another session. If the user is refused, the present session stays. With `selected`, a
-   * digest user is also refused, with DoubtError, unless an ACL proves the password.
+   * Opens a new session as this user. If the login is refused, the current session stays in use. If
+   * `selected` is given, a digest login also fails, with DoubtError, unless some ACL proves that
+   * the password is right.
    */
   async logIn(login: Login, selected: string | undefined): Promise<void> {
     const client = openSession(this.#url, login)

@@ -21,7 +21,7 @@ export async function* followZnode(
       yield undefined
       continue
     }
-    // The znode may have been deleted in between.
+    // The znode may have been deleted since its data was read.
     const answer = await unlessGone(persist(zk, () => zk.getAcl(path, { signal }), signal))
     yield answer && { znode, acl: answer.acl }
   }

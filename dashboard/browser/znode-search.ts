@@ -20,7 +20,10 @@ export interface Search {
   readonly fault: string | undefined
 }
 
-/** Few requests at a time, so that the member can serve its other clients. */
+/**
+ * The search sends only this many requests at a time, so that the member can still serve its other
+ * clients.
+ */
 const AT_ONCE = 32
 const FOUND_MAX = 1000
 const SEEN_MAX = 2_000_000

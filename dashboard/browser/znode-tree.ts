@@ -1,4 +1,4 @@
-/** The open part of the tree, kept up to date by watches. */
+/** The expanded part of the znode tree, kept up to date by watches. */
 import type { ZkClient } from '../../client/client.ts'
 import { isWatchRefusal } from '../../client/errors.ts'
 import { hasCode, persist } from '../../client/persist.ts'
@@ -37,7 +37,7 @@ export class ZnodeTree {
   constructor(zk: ZkClient) {
     this.#zk = zk
     this.#off = zk.on('state', state => {
-      // The watches ended with the session.
+      // The watches have ended with the session, so read all open folders again.
       if (state === 'expired') for (const path of this.tree.value.folders.keys()) this.#plan(path)
     })
   }
@@ -62,7 +62,10 @@ export class ZnodeTree {
     }
   }
 
-  /** Lists a folder, and polls it while the member refuses its watch. */
+  /**
+   * Lists a znode's children and sets a watch. If the member refuses the watch, the list is polled
+   * instead.
+   */
   async #list(path: string): Promise<Children> {
     try {
       return await this.#zk.getChildren(path, { watch: this.#changed })
@@ -95,7 +98,7 @@ export class ZnodeTree {
       for (const [path, stat] of found) if (stat !== undefined) stats.set(path, stat)
       this.tree.set({ ...this.tree.value, stats })
     } catch {
-      // The top of the page reports a lost connection. The stats stay.
+      // Keep the old stats. A lost connection is already reported at the top of the page.
     }
   }
 

@@ -1,4 +1,4 @@
-/** What a user sees of the change from one value of a znode to the next. */
+/** Describes the change between two successive values of a znode. */
 
 import { isSameBytes } from '../../lib/base/bytes.ts'
 import { hexDump } from '../../lib/base/hex-dump.ts'

@@ -7,8 +7,8 @@ export interface DiffLine {
 }
 
 /**
- * Limit for the product of both lengths, which determines the work. Longer texts are shown as
- * replaced.
+ * The limit for the product of the two texts' line counts, which determines the work of the
+ * comparison. Above it, the old lines are shown as removed and the new ones as added.
  */
 const CELLS_MAX = 4_000_000
 /** How many equal lines are shown around a change. */
@@ -36,7 +36,10 @@ function signed(sign: DiffLine['sign'], lines: readonly string[]): readonly Diff
 function middleOf(a: readonly string[], b: readonly string[]): readonly DiffLine[] {
   const width = b.length + 1
   if ((a.length + 1) * width > CELLS_MAX) return [...signed('-', a), ...signed('+', b)]
-  /** At `i * width + j`: the length of the longest common subsequence from `a[i]` and `b[j]` on. */
+  /**
+   * `common[i * width + j]` is the length of the longest common subsequence of `a.slice(i)` and
+   * `b.slice(j)`.
+   */
   const common = new Uint32Array((a.length + 1) * width)
   for (let i = a.length - 1; i >= 0; i--) {
     for (let j = b.length - 1; j >= 0; j--) {

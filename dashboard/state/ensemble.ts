@@ -13,7 +13,7 @@ import { shownFigure, shownShare } from './load.ts'
 
 export interface Quorum {
   readonly voters: number
-  /** The leader and the voters that follow it. */
+  /** The number of active voters: the leader and the voters that follow it. */
   readonly active: number
   readonly needed: number
 }
@@ -29,15 +29,15 @@ export function leaderOf(members: readonly Member[]): Member | undefined {
 }
 
 /**
- * The lag that is tolerated, because sessions begin and end with transactions that no member counts
- * as writes.
+ * The extra lag, in transactions, that is tolerated. Opening or closing a session takes a
+ * transaction that no member counts as a write, so the write rate doesn't account for those.
  */
 const UNCOUNTED = 10
 
 /**
- * Number of the leader's transactions that the member lacks. Members report at different times
- * within a second, so the writes of one second do not count. The result is undefined if it is
- * unknown, or if the member is in another epoch.
+ * Returns how many of the leader's transactions the member lacks. Members report at different
+ * moments within each second, so a lag of up to two seconds' writes doesn't count. Returns
+ * undefined if the lag is unknown, or if the member is in another epoch.
  */
 export function lagOf(member: Member, members: readonly Member[]): number | undefined {
   const zxid = leaderOf(members)?.zxid
@@ -58,10 +58,11 @@ export interface Advice {
 }
 
 const SLOW_FSYNC_MS = 100
-/** The number of seconds of flushes by which a disk is judged. */
+/** How many samples, at one per second, are used to judge a disk's flush time. */
 const FSYNC_SAMPLES = 10
 /**
- * The share of memory from which the page warns, which is the same as in the alert ZkMemoryFillsUp.
+ * The page warns when this fraction of the memory is in use. The alert ZkMemoryFillsUp has the same
+ * threshold.
  */
 export const MEMORY_NEAR = 0.8
 const SLOW_LOOP_MS = 200
@@ -99,7 +100,7 @@ export function twoEnsembles(members: readonly Member[]): Advice | undefined {
   return advice('bad', 'Split brain: there are two ensembles.', action)
 }
 
-/** Members that give a reason of their own why they do not serve. */
+/** Returns the members that have themselves reported a reason for not serving. */
 export function waitingMembers(members: readonly Member[]): readonly Member[] {
   return members.filter(({ refusal }) => refusal !== null && !refusal.startsWith(NO_ADMIN_SERVER))
 }
@@ -108,15 +109,16 @@ export function waitingMembers(members: readonly Member[]): readonly Member[] {
 const ELECTION_SAMPLES = 5
 
 /**
- * Returns the advice for a lost quorum. It is undefined if the ensemble can write, will after a
- * short election, or its state is unknown.
+ * Returns the advice for a lost quorum. Returns undefined if the ensemble can write, if it is only
+ * in a short election, or if its state is unknown.
  */
 export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   if (link !== 'live' || members.length === 0) return undefined
   const { voters, needed } = quorumOf(members)
   const hasLeader = leaderOf(members) !== undefined
-  // A leader notices hung voters only after syncLimit. Others that are down may be behind a
-  // firewall: if they had failed, it would not lead any more.
+  // While there is a leader, count only hung voters as absent, because a leader notices those only
+  // after syncLimit. Voters that merely appear to be down may be behind a firewall. If too many had
+  // really failed, the leader would have stepped down.
   const absent = members.filter(({ isVoter, role, isHung }) => {
     return isVoter && (hasLeader ? isHung === true : role === 'down' || role === 'unknown')
   })
@@ -177,8 +179,8 @@ export function memberProblems(
 }
 
 /**
- * Returns the advice for disk and memory problems. They take precedence over the role, because a
- * member that waits for its disk doesn't look for a leader.
+ * Returns the advice for disk and memory problems. These problems take precedence over advice about
+ * a member's role, because a member that waits for its disk doesn't look for a leader.
  */
 function problemAdvice(members: readonly Member[]): Advice | undefined {
   const [first] = memberProblems(members)
@@ -241,7 +243,7 @@ export function delaysOf(members: readonly Member[]): readonly DelayFinding[] {
 function delayAdvice(members: readonly Member[]): Advice | undefined {
   const all = delaysOf(members)
   const finding = all.find(({ kind }) => kind !== 'quorumPort') ?? all[0]
-  // A closed port does no harm yet, unlike a member that is down.
+  // A closed quorum port does no harm yet, so a member that is down is reported first.
   if (finding === undefined || (finding.kind === 'quorumPort' && missing(members))) return undefined
   return advice('warn', findingText(finding), DELAY_REMEDIES[finding.kind])
 }
@@ -306,8 +308,8 @@ function recentFlushMs(member: Member, samples: readonly Sample[]): number {
 }
 
 /**
- * Whether a disk is getting full, well before the member refuses writes. Small volumes have a
- * smaller limit.
+ * Whether a disk is getting full, well before the member refuses writes. On small volumes, less
+ * free space is required.
  */
 function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
   if (freeBytes === null || sizeBytes === null) return false
@@ -333,8 +335,8 @@ function healthy(members: readonly Member[]): Advice {
 }
 
 /**
- * Adds a note about unevenly spread clients. It isn't a warning, because clients may be meant to
- * use only some members, such as observers.
+ * Adds a note about unevenly spread clients. The note isn't a warning, because clients may be meant
+ * to use only some members, such as observers.
  */
 function withImbalance(good: Advice, members: readonly Member[]): Advice {
   const text = imbalanceText(
@@ -369,8 +371,8 @@ export function capital(text: string): string {
 }
 
 /**
- * AdminServers to which the page can move when its own member fails, the leader's first. Only http
- * and https addresses, because the browser will open them.
+ * Returns the members to whose dashboard the page can redirect if its own member fails, starting
+ * with the leader. Only http and https addresses are accepted, because the browser will open them.
  */
 export function fallbackMembers({ members, self }: Live): readonly Member[] {
   return members

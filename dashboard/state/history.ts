@@ -11,14 +11,16 @@ export interface Past {
 const COUNT_MAX = 50
 const BYTES_MAX = 8 << 20
 
-/** Adds a value; the newest comes first. Changes of only the ACL or the children do not count. */
+/**
+ * Adds a value to the front of the history. A change of only the ACL or the children adds nothing.
+ */
 export function remembered(past: readonly Past[], now: Past): readonly Past[] {
   const [last] = past
   if (last !== undefined && last.mzxid === now.mzxid && last.version === now.version) return past
   let bytes = 0
   return [now, ...past].slice(0, COUNT_MAX).filter(({ data }, at) => {
     bytes += data?.length ?? 0
-    // Always keep the last two, because users compare them.
+    // Always keep the two newest values, whatever their size, because users compare them.
     return at < 2 || bytes <= BYTES_MAX
   })
 }

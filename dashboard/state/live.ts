@@ -3,8 +3,8 @@ import { type LiveEvent, type LiveMessage, type Member, withEvent } from '../../
 
 export interface Live {
   /**
-   * The state of the connection. It is `waiting` until the first report, and `lost` after it has
-   * broken, while the last report stays on the page.
+   * The state of the connection. It is `waiting` until the first report arrives, and `lost` after
+   * the connection has broken. The last report then stays on the page.
    */
   readonly link: 'waiting' | 'live' | 'lost'
   /** The member that serves the page. */
@@ -23,7 +23,7 @@ export interface Sample {
   readonly members: readonly Member[]
 }
 
-/** Ten minutes, with one sample a second. */
+/** The number of samples that are kept: ten minutes, at one sample a second. */
 const SAMPLES_MAX = 600
 
 export const NOTHING: Live = {

@@ -64,7 +64,10 @@ export function requestsOf({ readsPerSecond, writesPerSecond }: Member): number 
   return (readsPerSecond ?? 0) + (writesPerSecond ?? 0)
 }
 
-/** A column with seconds since 1970, then one for each member; null for unknown values. */
+/**
+ * Returns the chart's data: first a column with the times in seconds since 1970, then a column for
+ * each member. Unknown values are null.
+ */
 export function columnsOf(
   samples: readonly Sample[],
   ids: readonly number[],

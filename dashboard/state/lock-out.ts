@@ -13,8 +13,9 @@ export function lockOutQuestion(
   identities: readonly Identity[],
 ): string | undefined {
   const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
-  // Servers don't reveal a digest user's hash. An entry is known to be the user's only if nothing
-  // else would permit this change.
+  // Servers don't reveal the hash of the logged-in digest user, so an entry with the same user name
+  // may be for another password. A digest entry certainly belongs to this user only if it is the
+  // only entry that could give them the admin permission.
   const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
   const isProven = ({ scheme, id }: AclEntry): boolean =>
     scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)
@@ -28,7 +29,7 @@ export function lockOutQuestion(
 }
 
 function matches({ scheme, id }: AclEntry, identities: readonly Identity[]): boolean {
-  // Without a log-in, servers refuse the scheme `auth`.
+  // `auth` always means the current user, because servers refuse that scheme without a login.
   if (scheme === 'world' || scheme === 'auth') return true
   const user = scheme === 'digest' ? id.split(':')[0] : id
   return identities.some(each => each.scheme === scheme && each.user === user)

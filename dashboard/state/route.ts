@@ -7,7 +7,7 @@ export interface Route {
   readonly view: View
   /** Path of the selected znode. */
   readonly path: string
-  /** The member that the page was connected to before it moved here. */
+  /** The member whose dashboard has redirected the browser to this page. */
   readonly movedFrom: number | undefined
 }
 

@@ -2,7 +2,7 @@
 import { childOf } from '../../client/chroot.ts'
 import { nameOf, parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 
-/** The sorted names of children, by the path of the open folder. */
+/** Maps the path of each open folder (an expanded znode) to the sorted names of its children. */
 export type Folders = ReadonlyMap<string, readonly string[]>
 
 export interface Row {
@@ -19,7 +19,7 @@ export function sortedNames(names: readonly string[]): readonly string[] {
 
 /**
  * Returns the rows of the open folders. With a `filter`, it keeps only the rows whose name contains
- * it, in any case, and their parents.
+ * that text, ignoring case, and their parents.
  */
 export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
   const rows: Row[] = []
@@ -48,7 +48,10 @@ export function folderOf(path: string): string {
   return parentOf(path) || '/'
 }
 
-/** Removes paths below another one, and the server's own znodes. */
+/**
+ * Returns the paths that aren't below another of the paths. /zookeeper and the znodes below it are
+ * left out.
+ */
 export function topsOf(paths: readonly string[]): readonly string[] {
   const all = new Set(paths)
   return paths.filter(path => {
@@ -57,7 +60,10 @@ export function topsOf(paths: readonly string[]): readonly string[] {
   })
 }
 
-/** Open folders by parent, because looking up 100,000 paths would take ten times as long. */
+/**
+ * Groups the names of the open folders by their parent. For 100,000 children, looking up full paths
+ * instead of names would take ten times as long.
+ */
 function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
   const open = new Map<string, Set<string>>()
   for (const path of folders.keys()) {
@@ -70,8 +76,8 @@ function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
 }
 
 /**
- * The index of a path's row, or -1. Compares names first: engines build a concatenated path only
- * when it is used.
+ * Returns the index of a path's row, or -1. Names are compared first, which is faster: JavaScript
+ * engines build a concatenated string such as `row.path` only when it is used.
  */
 export function lineOf(rows: readonly Row[], path: string): number {
   const wanted = nameOf(path) || '/'
@@ -89,7 +95,7 @@ export interface Slice {
   readonly to: number
 }
 
-/** The visible rows, and some around them. */
+/** Returns the range of the visible rows, plus a few rows above and below. */
 export function visibleRows(count: number, topPx: number, heightPx: number, rowPx: number): Slice {
   const from = Math.max(0, Math.floor(topPx / rowPx) - 8)
   return { from, to: Math.min(count, Math.ceil((topPx + heightPx) / rowPx) + 8) }

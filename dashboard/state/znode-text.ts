@@ -12,8 +12,9 @@ export function textOf(data: Uint8Array): string | undefined {
 const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
 
 /**
- * Formats JSON with one value per line. Numbers, strings and the order of keys stay unchanged:
- * `JSON.parse` would round 12345678901234567890. Returns undefined if the text isn't valid JSON.
+ * Formats JSON with one value per line. It works on the text, so that numbers, strings and the
+ * order of keys stay unchanged. `JSON.parse` would round a number such as 12345678901234567890.
+ * Returns undefined if the text isn't valid JSON.
  */
 export function prettyJson(text: string): string | undefined {
   try {
@@ -38,14 +39,20 @@ export function prettyJson(text: string): string | undefined {
   return parts.join('')
 }
 
-/** Maximum indentation. Otherwise a megabyte of `[` would become a huge text. */
+/**
+ * The deepest level of indentation. Without a limit, a megabyte of `[` would be formatted into a
+ * huge text.
+ */
 const INDENT_MAX = 40
 
 function newLine(depth: number): string {
   return `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`
 }
 
-/** The initial content of an editor. Text fields support only one kind of line break. */
+/**
+ * The content of an editor. A browser's text field uses only `\n`, so `lineEnd` records which line
+ * break the data has.
+ */
 export interface Draft {
   readonly as: 'text' | 'hex'
   readonly text: string
@@ -53,7 +60,8 @@ export interface Draft {
 }
 
 /**
- * Text with several kinds of line breaks is edited as hex, since a text field would change them.
+ * Converts data to a draft for the editor. Text with mixed line breaks is edited as hex, because a
+ * text field would make them all the same.
  */
 export function draftOf(data: Uint8Array | null): Draft {
   const text = textOf(data ?? new Uint8Array(0))

@@ -1,6 +1,6 @@
 import type { Member, Role } from '../../lib/wire/live.ts'
 
-/** A member that does well, in an ensemble that has done 0x42 transactions. */
+/** Returns a healthy member of an ensemble that has committed 0x42 transactions. */
 export function member(id: number, role: Role, changes: Partial<Member> = {}): Member {
   return {
     id,

@@ -42,13 +42,17 @@ interface Base {
   readonly version: number
 }
 
-/** Saves only if the ACL is still the one that the dialog has shown. */
+/**
+ * The dialog for editing an ACL. Saving fails if another client has changed the ACL since the
+ * dialog read it.
+ */
 export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element {
   const [base, setBase] = useState<Base | undefined>(undefined)
   const [acl, setAcl] = useState<readonly AclEntry[]>([])
   const [fault, setFault] = useState<string | undefined>(undefined)
   useEffect(() => {
-    // No watch reports changes of an ACL, so the one on the page may be old.
+    // Read the ACL again. Watches don't report changes of an ACL, so the one on the page may be
+    // outdated.
     zk.getAcl(path).then(
       ({ acl, stat }) => {
         setBase({ acl, version: stat.aversion })
@@ -138,7 +142,8 @@ function EntryFields({ name, entry, onChange }: EntryProps): JSX.Element {
         autocapitalize="off"
         required
         disabled={scheme === 'world' || scheme === 'auth'}
-        // A password in place of its hash would lock the user out, and show the password.
+        // Require something that looks like a hash. A password entered in its place would lock the
+        // user out, and would be visible in the ACL.
         pattern={scheme === 'digest' ? '[^:]*:[A-Za-z0-9+\\/=]{28,}' : undefined}
         title={
           scheme === 'digest' ? 'user:hash. For a password, log in and choose auth' : undefined

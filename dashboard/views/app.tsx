@@ -78,7 +78,10 @@ const NO_LINK =
 
 interface Routing {
   readonly route: Route
-  /** The address that would discard a draft, while the user is asked. */
+  /**
+   * The address that the user wants to go to. It is set while the user is asked whether to discard
+   * unsaved input.
+   */
   readonly wanted: string | undefined
   readonly stay: () => void
   readonly leave: () => Promise<void>
@@ -123,8 +126,8 @@ function LinkState({ live }: { readonly live: Live }): JSX.Element {
 }
 
 /**
- * Links to other members, for users who do not want to wait, or if the page cannot check which
- * members run.
+ * Shows links to the other members' dashboards. They are for users who don't want to wait for the
+ * automatic redirect, and for cases where the page can't check which members are running.
  */
 function FallbackLinks({ live }: { readonly live: Live }): JSX.Element {
   const others = fallbackMembers(live)

@@ -175,7 +175,7 @@ function MemoryMeters({ memory }: { readonly memory: Memory }): JSX.Element {
         Znodes <span>{shownShare(treeBytes, treeMaxBytes)}</span>
         <meter value={treeBytes / treeMaxBytes} high={MEMORY_NEAR} />
       </label>
-      {/* Clients may use what the tree leaves free, so a second limit would not add up. */}
+      {/* No limit is shown here, because clients may use whatever the znodes leave free. */}
       {clientsBytes !== null && clientsMaxBytes !== null && (
         <label title="Connections, watches and buffers can use any memory that the znodes leave free">
           Used by clients <span>{shownFigure(clientsBytes, 'bytes')}</span>

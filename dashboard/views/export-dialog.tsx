@@ -23,7 +23,7 @@ interface ExportProps {
 
 interface Exported {
   readonly file: Blob
-  /** Notes on what the file lacks. */
+  /** Notes on what was left out of the file. */
   readonly notes: readonly string[]
 }
 
@@ -73,7 +73,7 @@ async function exportOf(zk: ZkClient, top: string, progress: Job['progress']): P
   const note = (line: string): void => void notes.push(line)
   const skip: Job['skip'] = (path, reason = 'you may not read it') => note(`${path}: ${reason}`)
   const znodes = readZnodes({ zk, progress, note, skip }, top, path => note(`${path}: ephemeral`))
-  // Browsers move large blobs to the disk.
+  // Collect the parts as blobs, because browsers can move large blobs from memory to disk.
   const parts: Blob[] = []
   for await (const part of printExport(top, znodes)) parts.push(new Blob([part]))
   return { file: new Blob(parts, { type: 'application/json' }), notes }

@@ -108,7 +108,8 @@ function optionsOf(element: HTMLElement, ids: readonly number[], metric: Metric)
       y: { range: (_, __, max) => [0, Math.max(1, max * 1.1)] },
     },
     axes: [
-      // Ten minutes need no date, and phones have no space for one.
+      // Show only the time of day. The chart covers just ten minutes, and phones have no space for
+      // a date.
       { ...axis, space: 90, values: (_, ticks) => ticks.map(tick => clockTime(tick * 1000)) },
       {
         ...axis,

@@ -187,7 +187,8 @@ function useAnswer<Row>(
     if (!isLive) return undefined
     let isCurrent = true
     const refresh = (): void => {
-      // The top of the page reports a lost connection. The rows stay.
+      // On an error, keep the old rows. A lost connection is already reported at the top of the
+      // page.
       ask(from).then(
         found => isCurrent && setAnswer(found),
         () => {},

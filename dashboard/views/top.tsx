@@ -1,4 +1,4 @@
-/** The clients and paths of the whole ensemble with the most load. */
+/** Shows the clients and paths that cause the most load in the whole ensemble. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shownName } from '../../lib/base/shown.ts'
@@ -126,8 +126,8 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
 }
 
 /**
- * Polls the ranking while the tab is visible, because members keep counting for as long as they are
- * asked.
+ * Polls the ranking only while the browser tab is visible, because the members keep counting
+ * requests by client and path for as long as they are polled.
  */
 function useTop(link: LiveLink, isLive: boolean, by: Figure): Top | undefined {
   const [top, setTop] = useState<Top | undefined>(undefined)
@@ -136,7 +136,8 @@ function useTop(link: LiveLink, isLive: boolean, by: Figure): Top | undefined {
     let isCurrent = true
     const refresh = (): void => {
       if (document.hidden) return
-      // The top of the page reports a lost connection. The rows stay.
+      // On an error, keep the old rows. A lost connection is already reported at the top of the
+      // page.
       link.ask({ ask: 'top', by, count: ROWS }).then(
         found => isCurrent && setTop(found),
         () => {},

@@ -35,11 +35,13 @@ type Doing = 'edit' | 'create' | 'delete' | 'acl' | 'export' | undefined
 
 export function ZnodeDetails(props: DetailsProps): JSX.Element {
   const { zk, link, path, isWritable, onSelect } = props
-  // No watch reports a new ACL, so the znode is read again.
+  // Counts the user's ACL changes, so that the znode is read again after each. Watches don't report
+  // a new ACL.
   const [aclChanges, setAclChanges] = useState(0)
   const { found, last, past, fault } = useZnode(zk, path, aclChanges)
   const [doing, setDoing] = useState<Doing>(undefined)
-  // If the znode is deleted during an edit, the text of the user stays.
+  // While editing, show the last known state, so that the user's text stays if the znode is
+  // deleted.
   const shown = doing === 'edit' ? last : found
   const stop = (): void => setDoing(undefined)
   const isSystem = ['/', SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH].includes(path)
@@ -133,7 +135,7 @@ function useZnode(
     follow().catch((error: unknown) => {
       if (signal.aborted) return
       setFault(hasCode(error, 'noAuth') ? REFUSED : messageOf(error))
-      // After a log-out, the data of the user must not stay on the page.
+      // After a logout, data that only the logged-in user may read must not stay on the page.
       if (hasCode(error, 'noAuth')) setFound(undefined)
     })
     return () => controller.abort()

@@ -15,7 +15,10 @@ export interface EditorProps {
   readonly onClose: () => void
 }
 
-/** Saves only if the znode still has the version from the start of the edit. */
+/**
+ * The editor for a znode's data. Saving fails if the znode's version has changed since the edit
+ * began.
+ */
 export function ZnodeEditor({ zk, path, latest, onClose }: EditorProps): JSX.Element {
   const [base, setBase] = useState(latest)
   const [draft, setDraft] = useState(() => draftOf(latest.data))
@@ -29,8 +32,8 @@ export function ZnodeEditor({ zk, path, latest, onClose }: EditorProps): JSX.Ele
   useEffect(holdPage, [])
   const original = useMemo(() => draftOf(base.data).text, [base])
   useDraft(draft.text !== original)
-  // Compare the zxid rather than the version, which is the same for a znode that was deleted and
-  // created again.
+  // Compare the zxid rather than the version, because a znode that was deleted and created again
+  // can have the same version.
   const isOld = latest.stat.mzxid !== base.stat.mzxid
   return (
     <form

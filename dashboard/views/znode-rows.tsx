@@ -7,9 +7,9 @@ import { useStore } from '../browser/store.ts'
 import type { ZnodeTree } from '../browser/znode-tree.ts'
 import { folderOf, lineOf, type Row, rowsOf, type Slice, visibleRows } from '../state/tree.ts'
 
-/** The height of a line in style.css. */
+/** The height of a row in pixels, as set in style.css. */
 const ROW_PX = 32
-/** Stats are read this long after the last scrolling. */
+/** The stats of the visible rows are read this long after the user has stopped scrolling. */
 const DEBOUNCE_MS = 80
 const REFRESH_MS = 5000
 
@@ -31,7 +31,8 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
 
   useEffect(() => {
     setCursor(selected)
-    // After opening a znode, users want to see its children.
+    // Open the folders above the selected znode. If the root is selected, open the root itself,
+    // because users want to see its children.
     void tree.reveal(selected === '/' ? '/x' : selected)
   }, [tree, selected])
   useEffect(() => {

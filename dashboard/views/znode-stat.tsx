@@ -60,7 +60,7 @@ function Moment({ ms, zxid }: { readonly ms: number; readonly zxid: bigint }): J
   )
 }
 
-/** The owner's session, and the address of its client. */
+/** Shows the session that owns an ephemeral znode, and the address of its client. */
 function Owner({
   session,
   link,

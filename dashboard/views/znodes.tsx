@@ -36,7 +36,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   const [words, setWords] = useState('')
   const [search, setSearch] = useState<ZnodeSearch | undefined>(undefined)
   useEffect(() => () => search?.stop(), [search])
-  // Another user may have other read permissions.
+  // Build a new tree for each session, because another user may have different read permissions.
   const tree = useMemo(() => new ZnodeTree(zk), [zk])
   useEffect(() => () => tree.end(), [tree])
   useEffect(() => setSearch(undefined), [zk])
