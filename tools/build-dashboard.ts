@@ -1,4 +1,4 @@
-/** `npm start` serves the dashboard. In a new clone this builds it first. */
+/** Builds the dashboard if it is missing, as in a new clone, because `npm start` serves it. */
 import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 

@@ -1,7 +1,7 @@
 /**
  * `npm run build`: writes the JavaScript for production to dist/. All modules of an entry become
- * one file, except those that are loaded on demand. Reading two hundred separate modules took 150
- * of the 270 ms of CPU time of a member's start.
+ * one file, except those that are loaded on demand. This makes a member start faster: with two
+ * hundred separate modules, loading them took 150 ms of the 270 ms of CPU time.
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
@@ -16,7 +16,9 @@ const ROOT: string = resolve(dirname(fileURLToPath(import.meta.url)), '..')
 const OUT: string = join(ROOT, 'dist')
 const BUILD: string = JSON.stringify(buildId())
 
-/** Source code that tests whether Node.js is older than 24.9, which production needs. */
+/**
+ * A JavaScript expression that is true if Node.js is older than 24.9, the minimum for production.
+ */
 const IS_OLD: string = String.raw`/^(1?\d|2[0-3]|24\.[0-8])\./.test(process.versions.node)`
 
 /**
@@ -35,7 +37,8 @@ const NEEDS_NODE = `if (${IS_OLD}) {
 const FOR_NODE_20: BuildOptions = { target: 'node20', inject: ['tools/node-20-shims.js'] }
 
 /**
- * The version check of the library. It throws, because a library must not end its user's process.
+ * The version check for the library. It throws instead of exiting, because a library must not end
+ * its user's process.
  */
 const NEEDS_NODE_20 = `if (process.getBuiltinModule === undefined) {
   throw new Error('A zkcluster server needs Node.js 20.16, 22.3 or newer, this is ' + process.version)
@@ -55,14 +58,15 @@ const COMMON_JS: BuildOptions = {
 interface Bundle extends BuildOptions {
   readonly entries: readonly string[]
   /**
-   * The folder in dist/. It is as deep as the source folder, because the programs look for
-   * package.json relative to it.
+   * The folder in dist/. It must be as many levels deep as the source folder, because the programs
+   * find package.json by a relative path.
    */
   readonly folder: string
 }
 
 const BUNDLES: readonly Bundle[] = [
-  // In images the packages stay separate, so that vulnerability scanners find them.
+  // For the container images, npm packages aren't bundled, so that vulnerability scanners can find
+  // them.
   { entries: ['node/main.ts'], folder: 'node', packages: 'external', banner: { js: NEEDS_NODE } },
   {
     entries: ['operator/main.ts'],
@@ -84,10 +88,10 @@ const BUNDLES: readonly Bundle[] = [
   },
   // All other bundles start this program to get Kerberos tickets.
   { entries: ['lib/kerberos/io/ticket-process.ts'], folder: 'kerberos', target: 'node20' },
-  // The npm package has no dependencies: otherwise users of the client would have to install the
-  // member's packages.
+  // Everything is bundled, so that the npm package has no dependencies. Otherwise users of the
+  // client would also have to install the packages that only the server needs.
   { entries: ['client/io/index.ts'], folder: 'client', target: 'node20' },
-  // For Jest, and for versions of Node.js whose `require` cannot load the ES module.
+  // A CommonJS build for Jest, and for versions of Node.js whose `require` cannot load ES modules.
   { entries: ['client/io/index.ts'], folder: 'client', target: 'node20', ...COMMON_JS },
   {
     entries: ['node/io/dev/testing.ts'],
@@ -100,7 +104,8 @@ const BUNDLES: readonly Bundle[] = [
     entries: ['cli/io/zk.ts', 'cli/io/zk-cli.ts'],
     folder: 'zk',
     target: 'node20',
-    // This package has 62 MB, so users of `zk status --cluster` install it themselves.
+    // This package takes 62 MB, so it isn't bundled. Users of `zk status --cluster` install it
+    // themselves.
     external: ['@kubernetes/client-node'],
     banner: { js: REQUIRE },
   },
@@ -137,7 +142,8 @@ async function bundle({ entries, folder, ...options }: Bundle): Promise<void> {
 
 function write(path: string, text: string): void {
   mkdirSync(dirname(path), { recursive: true })
-  // npx calls commands in place: npm makes them executable only when it links them first.
+  // Make commands executable here. npx runs them in place, and npm sets the executable bit only
+  // when it first links them.
   writeFileSync(path, text, { mode: text.startsWith('#!') ? 0o755 : 0o644 })
 }
 

@@ -54,7 +54,7 @@ export class Authority {
     const names = altNames.length === 0 ? [] : [{ name: 'subjectAltName', altNames }]
     const extensions = [...names, ...(subject.extensions ?? [])]
     const certificate = this.#sign(subject, publicKey, extensions)
-    // Java reads only this format.
+    // Convert the key to PKCS #8, because Java reads only that format.
     const key = createPrivateKey(forge.pki.privateKeyToPem(privateKey))
     return { key: key.export({ type: 'pkcs8', format: 'pem' }), certificate }
   }
@@ -72,7 +72,8 @@ export class Authority {
     certificate.setSubject([{ name: 'commonName', value: name }])
     certificate.setIssuer([{ name: 'commonName', value: this.#name }])
     certificate.setExtensions([...extensions])
-    // node-forge's own RSA takes a tenth of a second for each signature.
+    // Sign with node:crypto, because node-forge's own RSA takes a tenth of a second for each
+    // signature.
     const { privateKey } = this.#keys
     const signNatively = (): string => {
       const signed = Buffer.from(forge.asn1.toDer(certificate.tbsCertificate).getBytes(), 'binary')
@@ -94,13 +95,15 @@ const EXPONENT = 65_537n
 const primePairs = new Map<number, Iterator<readonly [bigint, bigint], never>>()
 
 /**
- * Finding primes takes most of the time of a TLS test, so keys share them: ten primes make 45
- * different keys. Such keys are easy to break, and must protect nothing outside a test.
+ * Yields pairs of primes for RSA keys. Finding primes would take most of the time of a TLS test, so
+ * the keys share their primes: ten primes make 45 different keys. Such keys are easy to break, and
+ * must protect nothing outside a test.
  */
 function* pairsOfPrimes(bits: number): Generator<readonly [bigint, bigint], never> {
   const primes: bigint[] = []
   for (;;) {
-    // OpenSSL sets the two highest bits, so a product has exactly twice the length.
+    // OpenSSL sets the two highest bits of each prime, so the product of two primes has exactly
+    // twice as many bits.
     const prime = generatePrimeSync(bits, { bigint: true })
     if (prime % EXPONENT === 1n) continue
     for (const earlier of primes) yield [earlier, prime]

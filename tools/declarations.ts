@@ -1,4 +1,7 @@
-/** The types of the npm package: the declarations that its entry file reaches. */
+/**
+ * Copies the type declarations for the npm package: those that its entry file imports, directly or
+ * indirectly.
+ */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 
@@ -19,6 +22,7 @@ export function copyDeclarations(from: string, entry: string, to: string): void 
     // Imports must name .js files, because not every TypeScript configuration allows .ts imports.
     writeFileSync(out, text.replaceAll(RELATIVE, '$1.js'))
   }
-  // ES modules can import the types of CommonJS, but the reverse is an error.
+  // Mark the declarations as CommonJS. ES modules can import the types of a CommonJS module, but
+  // the reverse is an error.
   writeFileSync(join(to, 'package.json'), '{ "type": "commonjs" }\n')
 }

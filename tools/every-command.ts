@@ -72,7 +72,7 @@ export async function runEveryCommand(node: string, folder: string): Promise<voi
     const server = `127.0.0.1:${ensemble.member(1).ports.client}`
     const zk = new Zk(node, folder, server)
     mkdirSync(join(folder, 'archive'))
-    // Host names reach more code than addresses do.
+    // Use host names rather than IP addresses, because they exercise more code.
     const quorum = ensemble.members.map(({ ports }) => `localhost:${ports.quorum}`).join()
     const archiver = zk.start(`archive --interval 0.1s archive ${quorum}`)
     try {
@@ -105,7 +105,7 @@ async function runOnMembers(zk: Zk, ensemble: Ensemble): Promise<void> {
   await zk.expect(`top --once ${admin}`, /ROLE/)
   await zk.expect(`rebalance --dry-run ${admin}`, /client|connection/i)
   await zk.expect(`recover ${admin}`, /ZXID/i)
-  // These two report what is wrong with a test ensemble, and exit with an error for it.
+  // These two commands find problems in a test ensemble, and therefore exit with an error.
   for (const [line, printed] of [
     [`doctor ${admin}`, /Every client may change/],
     [`migrate --check --admin-port ${first.ports.admin}`, /Shadow|Switch/],

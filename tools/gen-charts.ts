@@ -10,7 +10,7 @@ export const CHARTS: readonly string[] = ['zk-operator', 'zk-cluster']
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const
 
-/** The chart values that allow only certain texts, with those texts. */
+/** The chart values that accept only certain strings, each with the list of those strings. */
 const ENUMS: Readonly<Record<string, readonly string[]>> = {
   logLevel: [...LEVELS, ...LEVELS.map(level => level.toUpperCase())],
   'image.pullPolicy': ['IfNotPresent', 'Always', 'Never'],
@@ -67,13 +67,13 @@ interface Value {
   readonly inner: readonly Value[] | undefined
 }
 
-/** Values of another chart that have no counterpart here. */
+/** Values that another ZooKeeper chart has, but that have no counterpart in our chart. */
 interface ForeignValues {
   /** Dotted paths. */
   readonly names: readonly string[]
   readonly why: string
   readonly refused?: boolean
-  /** The value that always applies here. Setting it explicitly is allowed. */
+  /** The value that matches how our chart always behaves. Users may set it explicitly. */
   readonly here?: unknown
 }
 
@@ -141,7 +141,10 @@ interface ObjectSchema {
   readonly properties: Record<string, object>
 }
 
-/** Refuses unknown keys, because a value without effect is a mistake of the user. */
+/**
+ * Returns a schema that refuses unknown keys. Such a key would have no effect, so it must be a
+ * mistake.
+ */
 function objectSchema(values: readonly Value[]): ObjectSchema {
   return {
     type: 'object',
@@ -165,7 +168,10 @@ function renderSchema(values: readonly Value[], foreign: readonly ForeignValues[
   return `${JSON.stringify(schema, null, 2)}\n`
 }
 
-/** Allows any value below the first key that the chart does not have. The templates check it. */
+/**
+ * Extends the schema so that it accepts the path of a foreign value. From the first key that our
+ * chart doesn't have, anything is allowed, and the chart's templates check the value instead.
+ */
 function allow(schema: ObjectSchema, [key = '', ...rest]: readonly string[]): void {
   const known = schema.properties[key]
   if (known === undefined) schema.properties[key] = {}

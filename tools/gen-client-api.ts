@@ -62,7 +62,7 @@ function declarationOf(file: string, name: string, mayBeValue: boolean): Declara
   return { name, comment: prose, code: codeOf(code, isValue), isValue }
 }
 
-/** The first declaration of a text. It ends with the line that closes all brackets. */
+/** Returns the first declaration in a text, up to the line that closes all of its brackets. */
 function untilItsEnd(text: string): string {
   const lines: string[] = []
   let depth = 0

@@ -146,7 +146,10 @@ function renderBitnami(): string {
   ].join('\n')
 }
 
-/** The comments of all keys, by the names in their declarations. */
+/**
+ * Reads the doc comment of each configuration key from the sources, and maps the key's declared
+ * name to it.
+ */
 function readMeanings(): ReadonlyMap<string, string> {
   const declaration =
     /\/\*\*((?:(?!\*\/)[^])*)\*\/\s*(?:\/\/.*\s*)*\w+: Key[^=]*= \w+\(\s*'([^']+)'/g

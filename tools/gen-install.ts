@@ -1,7 +1,8 @@
 /**
  * Generates manifests/install.yaml, the operator's chart as one file for kubectl apply, and
- * manifests/rbac.yaml, its permissions. `npm run generate` does so only after a change of the
- * chart. `node tools/gen-install.ts` always does, with the Helm from HELM or the PATH.
+ * manifests/rbac.yaml, its permissions. `npm run generate` regenerates them only if the chart has
+ * changed. `node tools/gen-install.ts` always regenerates them, using the Helm named by the
+ * variable HELM or found on the PATH.
  */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -19,7 +20,8 @@ const NAMESPACE =
   '  labels:\n    pod-security.kubernetes.io/enforce: restricted\n'
 
 /**
- * The Kubernetes version that Helm renders for. Any that the chart accepts gives the same result.
+ * The Kubernetes version that Helm renders for. Every version that the chart accepts gives the same
+ * result.
  */
 const KUBE_VERSION = '1.33.0'
 
@@ -38,7 +40,8 @@ function template(helm: string, ...more: readonly string[]): string {
     ],
     { encoding: 'utf8', maxBuffer: 16 * 1024 * 1024 },
   )
-  // Helm 4 keeps the empty lines at the end of a document, and Helm 3 removes them.
+  // Remove empty lines at the end of each document, so that the result doesn't depend on Helm's
+  // version. Helm 4 keeps them, and Helm 3 removes them.
   return text.replaceAll(/\n+(?=---\n|$)/g, '\n')
 }
 
@@ -47,7 +50,10 @@ const read = (path: string): string => readFileSync(inRepository(path), 'utf8')
 const chartPaths = (pattern: string): string[] =>
   globSync(`${CHART}/${pattern}`, { cwd: inRepository('') }).sort()
 
-/** The first lines of both files. The digest lets tests notice a changed chart without Helm. */
+/**
+ * The first lines of both files. They contain a digest of the chart, so that tests can notice a
+ * changed chart without running Helm.
+ */
 function head(): string {
   const templates = chartPaths('templates/*.{yaml,tpl}').map(read)
   const values: unknown = parse(read(`${CHART}/values.yaml`))

@@ -24,8 +24,10 @@ update(monitoringFiles())
 update(chartFiles())
 update([[CONFIGURATION_PATH, renderConfiguration()]])
 update(summaryPages())
-// Helm renders the chart as it was written above. Most changes don't need Helm at all.
+// This step comes after the chart's files were written, because Helm renders them. Helm is needed
+// only if the chart has changed.
 if (staleInstallFiles().length > 0)
   update(installFiles(process.env['HELM'] ?? (await installHelm())))
-// This step compiles the sources, so it needs the new types of the operator's API.
+// This step comes last. It compiles the sources, which need the newly generated types of the
+// operator's API.
 update([[CLIENT_API_PATH, renderClientApi()]])

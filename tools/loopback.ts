@@ -1,4 +1,7 @@
-/** Linux answers on all of 127.0.0.0/8, but macOS has only 127.0.0.1. */
+/**
+ * Finds out whether tests can use several loopback addresses. Linux answers on all of 127.0.0.0/8,
+ * but macOS has only 127.0.0.1.
+ */
 import { createServer } from 'node:net'
 import { skipBecause } from '../test/interop/harness/capabilities.ts'
 

@@ -12,7 +12,7 @@ export interface ShippedPackage {
   readonly license?: string | undefined
 }
 
-/** The packages that a text of `noticesOf` names. */
+/** Parses the packages out of a text that `noticesOf` has produced. */
 export function packagesIn(notices: string): readonly ShippedPackage[] {
   return notices.split(SEPARATOR).flatMap(notice => {
     const [, name, version, license] = /^(\S+) (\d\S+) \((.*)\)\n/.exec(notice) ?? []

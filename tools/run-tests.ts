@@ -20,7 +20,8 @@ if (plan === undefined) {
 }
 const waiting = new Set(plan.workers.flat())
 const jobCount = waiting.size
-// These are only warnings if other filters match, because a glob may name folders without tests.
+// A filter that matches nothing is only a warning as long as other filters match, because a shell
+// glob may include folders without tests.
 const warnings = unmatched(name, plan, filters)
 if (jobCount === 0) {
   console.error(warnings.join('\n'))

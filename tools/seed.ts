@@ -1,4 +1,7 @@
-/** The seeds of randomised tests. They are fixed by default, so that a commit has one result. */
+/**
+ * The seeds of randomised tests. They are fixed by default, so that the same commit always gives
+ * the same result.
+ */
 
 function wholeNumber(variable: string, fallback: number): number {
   const text = process.env[variable] ?? ''

@@ -11,7 +11,10 @@ export interface SilentHost {
   readonly close: () => Promise<void>
 }
 
-/** Starts a server that never accepts connections. The kernel's accept queue is full after two. */
+/**
+ * Starts a server that never accepts connections. After two connections, the kernel's accept queue
+ * is full, and further attempts get no answer.
+ */
 export async function silentHost(): Promise<SilentHost> {
   const [port = 0] = await freePorts(1)
   const at = { host: hasSeveralAddresses ? '127.0.0.2' : '127.0.0.1', port }

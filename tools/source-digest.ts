@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 const ROOT = join(import.meta.dirname, '..')
 
-/** The files that go into the digest. .dockerignore must admit all of them. */
+/** The files that go into the digest. .dockerignore must not exclude any of them. */
 const SOURCES = [
   'package*.json',
   '{lib,archive,node,client,cli,operator,dashboard}/**/*.{ts,tsx,css,html}',

@@ -1,13 +1,14 @@
 /**
- * The build step of the Dockerfile. With staged files of these sources it does nothing, and so
- * needs neither npm, a shell nor the network.
+ * The build step of the Dockerfile. If build/images/ was already staged from the same sources, it
+ * does nothing, and then needs neither npm, a shell nor the network.
  */
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
 
 /**
- * The npm commands that stage the files. Without scripts, npm does not download a second Node.js.
+ * The npm commands that stage the files. `--ignore-scripts` keeps npm from downloading a second
+ * Node.js.
  */
 const STEPS = ['ci --include=dev --ignore-scripts --no-audit', 'run build', 'run stage:images']
 

@@ -28,7 +28,7 @@ interface Image {
   readonly entry: string
   /** Commands on the PATH of the image, by name. */
   readonly commands?: Readonly<Record<string, string>>
-  /** Programs that the others start. */
+  /** Helper programs that the image's other programs start. */
   readonly programs?: readonly string[]
   /** Folders that the build creates and the program reads. */
   readonly folders?: readonly string[]
@@ -55,7 +55,8 @@ const IMAGES: readonly Image[] = [
     programs: ['dist/kerberos/ticket-process.js'],
     folders: ['dist/dashboard'],
     packages: ['@aws-sdk/client-s3', 'croner', 'jks-js', 'node-forge', 'prom-client', 'ws'],
-    // Needed only outside of Kubernetes: a pod reaches its own API server without it.
+    // This package is needed only outside Kubernetes. In a pod, `zk` reaches the API server without
+    // it.
     without: ['@kubernetes/client-node'],
   },
   {
@@ -162,7 +163,8 @@ function stage({ name, entry, packages, ...more }: Image): void {
   const { version, devDependencies } = JSON.parse(
     readFileSync(join(ROOT, 'package.json'), 'utf8'),
   ) as { version: string; devDependencies: Record<string, string> }
-  // `npm install koffi` in this folder would remove packages that are not listed.
+  // List the packages as dependencies. Otherwise a later `npm install koffi` in this folder would
+  // remove them.
   const dependencies = Object.fromEntries(wanted.map(each => [each, devDependencies[each]]))
   const manifest = { name: 'zkcluster', version, private: true, type: 'module', dependencies }
   writeFileSync(join(out, 'package.json'), `${JSON.stringify(manifest)}\n`)
@@ -180,8 +182,9 @@ function copyPackage(folder: string, out: string): void {
 }
 
 /**
- * The locked version of koffi, for `npm ci` in the Dockerfile. Its native file differs by
- * processor, and only that of this machine is installed here.
+ * Writes a lock file with the pinned version of koffi, for `npm ci` in the Dockerfile. koffi can't
+ * simply be copied, because its native library differs by processor, and only the one for this
+ * machine is installed.
  */
 function stageKoffi(): void {
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as {
@@ -204,7 +207,8 @@ stageStandIns(OUT)
 for (const name of ['data', 'datalog', 'conf', 'logs']) {
   const folder = join(OUT, 'folders', name)
   mkdirSync(folder, { recursive: true })
-  // A new volume inherits this mode, and `--user` may name any user. /conf can hold scripts.
+  // A new volume inherits this mode, and must be writable for any user that `--user` names. /conf
+  // is more restricted, because it can hold scripts.
   chmodSync(folder, name === 'conf' ? 0o775 : 0o777)
 }
 for (const name of ['docker-entrypoint.sh', 'docker-healthcheck.sh']) {

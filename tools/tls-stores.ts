@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { StoreConfig, TlsConfig } from '../node/config/config.ts'
 import { Authority, LOCALHOST } from './certificates.ts'
 
-/** One folder, which is removed when the process ends. */
+/** The folder for all store files. It is removed when the process ends. */
 const folder = mkdtempSync(join(tmpdir(), 'zkcluster-tls-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 

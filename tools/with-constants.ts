@@ -1,7 +1,7 @@
 /**
- * Turns the variables that esbuild creates for the constants and classes of modules back into
- * constants. V8 inlines the values of constants, but must load and check those of variables each
- * time.
+ * esbuild turns the top-level constants and classes of modules into `var`. This file turns them
+ * back into `const`. V8 inlines the values of constants, but has to load and check a variable each
+ * time it is used.
  */
 import { transform } from 'esbuild'
 

@@ -1,15 +1,18 @@
 /**
- * Alerts about members, each with test series that must make it fire. `%name%` is a threshold: a
- * value of the chart, with its default in THRESHOLDS. `%own%` selects the members: all of them, or
- * those of the chart's release. Every target needs the label zk_cluster. On Kubernetes, targets
- * also have namespace, pod and zk_role.
+ * Alerts about members, each with test series that must make it fire. In an expression, `%name%`
+ * stands for a threshold, which is a chart value with its default in THRESHOLDS. `%own%` stands for
+ * the selector of the members: all members, or those of the chart's release. Every scrape target
+ * needs the label zk_cluster. On Kubernetes, targets also have namespace, pod and zk_role.
  */
 
 export interface Alert {
   readonly name: string
   readonly severity: 'critical' | 'warning' | 'info'
   readonly expr: string
-  /** A further condition for rule files that may be loaded where the alert doesn't apply. */
+  /**
+   * An extra condition for the standalone rule files, which may also be loaded in installations
+   * where this alert doesn't apply.
+   */
   readonly appliesIf?: string
   readonly for: string
   readonly summary: string
@@ -17,7 +20,10 @@ export interface Alert {
   readonly description: string
   /** Input of the unit test: series and values in promtool's notation, one value a minute. */
   readonly fires: Readonly<Record<string, string>>
-  /** Minutes until the condition holds, if neither `for` nor a range determines that. */
+  /**
+   * How many minutes the test series needs until the alert's condition holds, in addition to `for`
+   * and the range in the expression.
+   */
   readonly holdsAfterMinutes?: number
 }
 
@@ -40,8 +46,8 @@ export const THRESHOLDS: Readonly<Record<string, number>> = {
   memoryRatio: 0.8,
   snapshotMs: 60_000,
   snapshotHours: 24,
-  // Ten times snapCount. The age of a snapshot is no measure, because an idle member needs no new
-  // one.
+  // Ten times snapCount. The age of the last snapshot would be a poor measure, because an idle
+  // member needs no new snapshot.
   snapshotTransactions: 1_000_000,
   volumeFreeRatio: 0.2,
   notReadyMinutes: 30,
@@ -51,7 +57,7 @@ export const THRESHOLDS: Readonly<Record<string, number>> = {
 const CLUSTER = 'namespace, zk_cluster'
 const M = '{zk_cluster="zk",namespace="apps",pod="zk-0"}'
 const ZK = '{%own%}'
-/** Outside Kubernetes there are no pods. */
+/** The member's name in an alert: its pod, or its scrape address outside Kubernetes. */
 const MEMBER = '{{ or $labels.pod $labels.instance }}'
 const CERTIFICATE = 'zkcluster_certificate_not'
 
@@ -143,7 +149,10 @@ const SNAPSHOT_ALERTS: readonly Alert[] = [
   },
 ]
 
-/** The names of members' volume claims. Other applications may use the same names. */
+/**
+ * Matches the PersistentVolumeClaims of the members. Their names are derived from the members'
+ * pods, because other applications may name their claims in the same way.
+ */
 const OWN_CLAIMS = ['data', 'log']
   .map(volume => `label_replace(up${ZK}, "persistentvolumeclaim", "${volume}-$1", "pod", "(.+)")`)
   .join(' or ')
@@ -193,8 +202,9 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkNoLeader',
     severity: 'critical',
-    // During a migration the leader is an old server that isn't scraped, so its followers speak for
-    // it. Apache and versions before 0.3.0 export only leader_uptime.
+    // During a migration, the leader is an old server that isn't scraped, so also accept followers
+    // that report having a leader. leader_uptime is still needed, because Apache and versions
+    // before 0.3.0 don't export zkcluster_has_leader.
     expr:
       `count by (${CLUSTER}) (up${ZK}) unless ` +
       `count by (${CLUSTER}) (leader_uptime${ZK} or zkcluster_has_leader${ZK} == 1)`,
@@ -248,7 +258,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkDiskHangs',
     severity: 'critical',
-    // ZkDiskSlow counts only writes that have ended.
+    // A separate alert is needed, because ZkDiskSlow measures only writes that have finished.
     expr: `zkcluster_log_write_stalled_seconds${ZK} > %hangSeconds%`,
     for: '0m',
     summary: `${MEMBER}: a write of its log has hung for {{ $value | humanizeDuration }}`,
@@ -259,7 +269,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkMemberSlow',
     severity: 'warning',
-    // Several members report the same finding, and the slow one may not be scraped at all.
+    // Aggregate by the slow member, because several members report the same finding, and the slow
+    // member itself may not be scraped at all.
     expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{kind!="quorumPort",%own%}) > 0`,
     for: '2m',
     summary: 'Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}',
@@ -400,7 +411,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkDigestMismatch',
     severity: 'critical',
-    // Not `increase`: a mismatch found at startup is counted before the first scrape.
+    // Don't use `increase`. It would miss a mismatch found at startup, which is counted before the
+    // first scrape.
     expr: `digest_mismatches_count${ZK} > 0`,
     for: '0m',
     summary: `${MEMBER} had different data from its leader`,
@@ -425,7 +437,9 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkCertificateEnds',
     severity: 'warning',
-    // Certificates that are valid for a few days are renewed when a third of that time is left.
+    // Also require that less than a fifth of the lifetime is left. Otherwise short-lived
+    // certificates would always fire, although they are renewed when a third of their lifetime is
+    // left.
     expr:
       `${CERTIFICATE}_after_timestamp_seconds${ZK} - time() < %certificateDays% * 86400 and ` +
       `(${CERTIFICATE}_after_timestamp_seconds${ZK} - time()) / ` +
@@ -474,7 +488,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkHeapFull',
     severity: 'warning',
-    // The area `heap` holds the znodes, as in Apache. The JavaScript heap is the other one.
+    // The JavaScript heap is reported as the area `nonheap`. The area `heap` holds the znodes, as
+    // in Apache.
     expr: `jvm_memory_bytes_used{%own%,area="nonheap"} / jvm_memory_bytes_max${ZK} > %heapRatio%`,
     for: '5m',
     summary: `${MEMBER} uses {{ $value | humanizePercentage }} of its heap`,
@@ -496,8 +511,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkMemberBehind',
     severity: 'warning',
-    // Compares with an older value instead of counting transactions, because members are scraped at
-    // different times.
+    // Compare with the highest zxid of two minutes ago. The difference between current zxids would
+    // mislead, because members are scraped at different times.
     expr:
       `zkcluster_last_zxid${ZK} < on (${CLUSTER}) group_left ` +
       `max by (${CLUSTER}) (zkcluster_last_zxid${ZK} offset 2m)`,

@@ -26,7 +26,8 @@ interface Row {
 }
 
 /**
- * Selects the chosen clusters. It includes the namespace, because names may repeat across those.
+ * Selects the chosen clusters. The selector includes the namespace, because clusters in different
+ * namespaces may have the same name.
  */
 const CLUSTER = 'zk_cluster=~"$cluster",namespace=~"$namespace"'
 const CLUSTER_NAME = '{{zk_cluster}} {{namespace}}'
@@ -63,9 +64,9 @@ function highest(title: string, expr: string, unit: string, tile: Tile): Panel {
 const QUORUM_MARGIN = `synced_followers{${CLUSTER}} - floor(quorum_size{${CLUSTER}} / 2)`
 
 /**
- * An expression that gives -1 for each cluster without a leader, which would otherwise vanish from
- * a tile that shows several clusters. During a migration, the leader may be an Apache server that
- * isn't scraped.
+ * An expression that gives -1 for each cluster without a leader. Such a cluster would otherwise
+ * vanish from a tile that shows several clusters. During a migration, the leader may be an Apache
+ * server that isn't scraped.
  */
 const LEADERLESS =
   `-group by (namespace, zk_cluster) (up{${CLUSTER}}) unless on (namespace, zk_cluster) ` +
@@ -120,7 +121,11 @@ const HEALTH: readonly Panel[] = [
   },
 ]
 
-/** The operator labels this metric with `cluster`, and an archiver on a server has `zk_cluster`. */
+/**
+ * Returns the expression for the time up to which backups reach. The label is a parameter, because
+ * the operator names the cluster in `cluster`, whereas an archiver outside Kubernetes has
+ * `zk_cluster`.
+ */
 function backupTime(label: string): string {
   const selector = `${label}=~"$cluster",namespace=~"$namespace"`
   return `max by (namespace, ${label}) (zkcluster_backup_restorable_until_timestamp_seconds{${selector}})`

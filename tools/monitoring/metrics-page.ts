@@ -11,12 +11,16 @@ function table(metrics: readonly (readonly [name: string, help: string])[]): str
   return ['| metric | meaning |', '|---|---|', ...rows].join('\n')
 }
 
-/** The metrics that no code of a member names, and so none updates. */
+/**
+ * Lists the metrics that are always zero. They are found by their names not occurring anywhere in
+ * the member's code.
+ */
 function alwaysZero(): string {
   const cwd = join(import.meta.dirname, '..', '..', 'node')
   const files = globSync('**/*.ts', { cwd, exclude: ['**/*.test.ts', '**/testing/**'] })
   const words = new Set(files.flatMap(file => readFileSync(join(cwd, file), 'utf8').split(/\W+/)))
-  // The AdminServer puts the names of its rate limit counters together from two parts.
+  // The rate limit counters are updated too, but the AdminServer builds their names from two parts,
+  // so they don't occur in the code.
   const isUpdated = (name: string): boolean =>
     words.has(name) || name.endsWith('_rate_limited_count')
   const names = Object.keys(METRIC_KINDS).filter(name => !isUpdated(name))

@@ -16,8 +16,9 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
     name: 'ZkOperatorAbsent',
     severity: 'warning',
     expr: 'absent(zkcluster_operator_leading{%operator%} == 1)',
-    // Only members of a ZkCluster have zk_role. A scrape job may omit that label, so an operator
-    // that was seen recently is expected too.
+    // Expect an operator only if there are members of a ZkCluster, which are the only targets with
+    // the label zk_role. A scrape job may omit that label, so also expect an operator if one was
+    // seen within the last day.
     appliesIf: 'up{zk_role!=""} or max_over_time(zkcluster_operator_leading[1d])',
     for: '5m',
     summary: 'no operator manages ZkClusters',
@@ -55,7 +56,8 @@ export const OPERATOR_ALERTS: readonly Alert[] = [
   {
     name: 'ZkQuorumUnavailable',
     severity: 'critical',
-    // Missing pods cannot be scraped, so ZkNoLeader does not fire when all of them are gone.
+    // This alert is needed besides ZkNoLeader, which doesn't fire when all pods are gone, because
+    // then nothing is scraped.
     expr:
       'zkcluster_condition{type="QuorumAvailable"} == 0 ' +
       'unless ignoring (type) zkcluster_condition{type="Stopped"} == 1',

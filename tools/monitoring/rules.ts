@@ -29,8 +29,8 @@ function ruleOf({ name, expr, for: duration, severity, summary, description }: A
 }
 
 /**
- * The rule for files that may be loaded anywhere: it fires only if `appliesIf` holds. A chart needs
- * no such condition.
+ * Returns the rule for the standalone rule files, which may be loaded in any installation. It fires
+ * only if `appliesIf` holds. The rules in a chart need no such condition.
  */
 function portableRuleOf(alert: Alert): object {
   const { expr, appliesIf } = alert
@@ -57,7 +57,10 @@ export function filledIn(text: string): string {
 
 const START_MINUTES = 5
 
-/** Minutes after which every alert has fired: `for` and the window of its expression. */
+/**
+ * Returns after how many minutes the alert must have fired in its test. That covers `for` and the
+ * range in its expression.
+ */
 function evalMinutes(alert: Alert): number {
   const minutes = (text: string): number => {
     const [, count = '0', unit = 'm'] = /^(\d+)([mhd])$/.exec(filledIn(text)) ?? []

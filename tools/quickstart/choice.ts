@@ -1,4 +1,4 @@
-/** Chooses the cluster of the quickstart. The current context of kubectl is never chosen. */
+/** Chooses the cluster of the quickstart. It never picks kubectl's current context on its own. */
 import { Failure } from '../release/programs.ts'
 
 export interface Situation {

@@ -50,7 +50,7 @@ export function clustersOf(tool: LocalTool): readonly string[] {
 }
 
 export function kubectlFor(context: string): Command {
-  // kubectl would read an empty name as its current context.
+  // Refuse an empty name, which kubectl would treat as its current context.
   if (context === '') throw new Failure('--context is empty; expected the name of a context')
   if (!isInstalled('kubectl')) throw new Failure('the quickstart needs kubectl on the PATH')
   return ['kubectl', `--context=${context}`]
@@ -59,7 +59,8 @@ export function kubectlFor(context: string): Command {
 export function provide(choice: Choice, options: ImageOptions, mayInstall: boolean): Cluster {
   mkdirSync(join(ROOT, STATE), { recursive: true })
   if (choice.way === 'throw-away') return throwAway(mayInstall)
-  // Changed sources get a new tag, so that a second run upgrades. No release has such a tag.
+  // The tag depends on the sources, so that running the quickstart again after a change upgrades
+  // the pods. No release has such a tag.
   const images = new Images(options, `quickstart-${sourceDigest().slice(0, 12)}`)
   if (choice.way !== 'new-kind') {
     const kubectl = kubectlFor(choice.context)
@@ -124,7 +125,7 @@ function throwAway(mayInstall: boolean): Cluster {
   }
   return {
     kubectl: [...IN_THROW_AWAY, `${SCRIPTS}/cluster-exec.sh`, 'kubectl'],
-    // The cluster has started with them.
+    // Nothing needs to be built, because the throw-away cluster was started with these images.
     provideImages: () => target => `localhost/zkcluster-${target}:e2e`,
   }
 }

@@ -35,7 +35,8 @@ export function install(kubectl: Command, nameOf: (target: Target) => string): v
   run([...kubectl, 'wait', '--for=condition=Established', `crd/${RESOURCE}`])
   waitIn(kubectl, OPERATOR_NAMESPACE, ['rollout', 'status', 'deployment/zk-operator'])
   say(`Creating the ZkCluster zk with three voters in the namespace ${NAMESPACE}`)
-  // The API server records no manager for an object that has only a name.
+  // Add a label, because the API server records no field manager for an object that has only a
+  // name.
   const metadata = { name: NAMESPACE, labels: { 'app.kubernetes.io/managed-by': MANAGER } }
   const namespace = JSON.stringify({ apiVersion: 'v1', kind: 'Namespace', metadata })
   run([...kubectl, ...APPLY, '--filename=-'], namespace)
@@ -58,7 +59,10 @@ function waitIn(kubectl: Command, namespace: string, wait: Command): void {
   }
 }
 
-/** `zk` in the pod of a voter. It needs neither a shell nor `env` in the image. */
+/**
+ * Returns the command that runs `zk` in a voter's pod. It works without a shell or `env` in the
+ * image.
+ */
 export function zkIn(kubectl: Command, pod: string, ...flags: Command): Command {
   const exec = ['-n', NAMESPACE, 'exec', ...flags, pod, '-c', 'zookeeper']
   return [...kubectl, ...exec, '--', 'node', '/app/bin/zk']
@@ -78,7 +82,8 @@ export function remove(kubectl: Command): void {
   const hasResource = run([...kubectl, 'get', 'crd', RESOURCE, '--ignore-not-found']) !== ''
   say(`Removing the namespace ${NAMESPACE} with its ensemble and volumes`)
   run([...kubectl, 'delete', 'namespace', NAMESPACE, '--ignore-not-found', WAIT])
-  // Without its definition, Kubernetes would delete every ZkCluster.
+  // Keep the operator if other ZkClusters exist. Removing it also removes the CRD, and Kubernetes
+  // would then delete every ZkCluster.
   const others = hasResource ? run([...kubectl, 'get', RESOURCE, '--all-namespaces']) : ''
   if (others !== '') return say(`The operator stays, because it runs other ensembles:\n${others}`)
   say('Removing the operator')

@@ -1,4 +1,7 @@
-/** `npm run quickstart`: from the sources to an ensemble on Kubernetes (docs/start/quickstart.md). */
+/**
+ * `npm run quickstart`: builds the sources and starts an ensemble on Kubernetes
+ * (docs/start/quickstart.md).
+ */
 import { parseArgs } from 'node:util'
 import { IMAGE_OPTIONS, IMAGE_USAGE } from '../release/images.ts'
 import {
@@ -46,7 +49,8 @@ runMain(USAGE, () => {
 })
 
 /**
- * Fails if npm has taken our options. That happens without `--`, and `--remove` would then install.
+ * Fails if npm has consumed our options itself, which it does if the user omits `--`. Without this
+ * check, `npm run quickstart --remove` would install instead of remove.
  */
 function refuseOptionsOfNpm(): void {
   const kept = ['context', 'remove'].find(name => `npm_config_${name}` in process.env)

@@ -7,8 +7,8 @@ export const TARGETS = ['node', 'operator'] as const
 export type Target = (typeof TARGETS)[number]
 export const STAND_INS = ['as-bitnami', 'as-official'] as const
 /**
- * The images of a release. Building those beyond `Target` needs the network, and an emulator for
- * another processor.
+ * The images of a release. Building the images that aren't in `Target` needs the network and, for
+ * another processor architecture, an emulator.
  */
 export type ReleaseTarget = Target | 'kerberos' | (typeof STAND_INS)[number]
 
@@ -58,7 +58,8 @@ export function builderOf({ builder }: ImageOptions): string | undefined {
  */
 export function registryOf({ registry }: ImageOptions): string | undefined {
   const prefix = registry?.replace(/\/+$/, '')
-  // Without a dot or a port, builders read the host as the name of a user of Docker Hub.
+  // The host must have a dot or a port. Otherwise image builders read it as a user name on Docker
+  // Hub.
   const form = /^(localhost|[\w-]+(\.[\w-]+)+|[\w.-]+:\d+)(\/[a-z\d][a-z\d._-]*)*$/
   if (prefix === undefined || form.test(prefix)) return prefix
   throw new Failure(
@@ -85,8 +86,8 @@ export class Images {
   }
 
   /**
-   * The image's name without a tag. Without a registry it gets a prefix too, so that all builders
-   * and container runtimes use the same name.
+   * The image's name without a tag. Without a registry, the name gets Docker Hub's prefix, so that
+   * all builders and container runtimes use the same name.
    */
   repositoryOf(target: ReleaseTarget): string {
     return `${this.registry ?? 'docker.io/library'}/zkcluster-${target}`
@@ -98,11 +99,12 @@ export class Images {
   }
 
   /**
-   * Builds each processor's image from the staged files, and hands it to `use` while it has the
-   * name of `nameOf`.
+   * Builds the image for each processor architecture from the staged files. `use` is called after
+   * each build, while that image has the name that `nameOf` returns.
    */
   build(target: ReleaseTarget, arches: readonly string[], use?: (arch: string) => void): void {
-    // The OCI format has no HEALTHCHECK. A provenance record would turn the image into an index.
+    // Use Docker's image format, because the OCI format has no HEALTHCHECK. With docker, turn off
+    // provenance records, which would turn the image into an index.
     const format = this.#isDocker ? ['--provenance=false'] : ['--format=docker', ...this.#tls]
     const base = this.base === BASE ? [] : [`BASE=${this.base}`]
     const values = [...base, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]

@@ -1,6 +1,6 @@
 /**
- * One image reference must always mean the same code. Kubernetes restarts no pod when only the
- * content of a tag changes, so such an upgrade would report success and do nothing.
+ * Makes sure that an image tag always refers to the same code. Kubernetes doesn't restart pods when
+ * only the image behind a tag changes, so such an upgrade would report success and do nothing.
  */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
@@ -26,15 +26,19 @@ export function checkGitTag(version: string, folder: string = ROOT): void {
 }
 
 /**
- * A second tag of each released image, which names what it was built from. Builds aren't
- * reproducible, so only this tag can tell a repeated release from a different one.
+ * Returns a second tag for each released image, which is a hash of the inputs of its build. Builds
+ * aren't reproducible, so only this tag shows whether an image in the registry was built from the
+ * same code.
  */
 export function inputsTag(base: string, arches: readonly string[]): string {
   const inputs = [sourceDigest(), readFileSync(join(ROOT, 'Dockerfile'), 'utf8'), base, arches]
   return `inputs-${createHash('sha256').update(JSON.stringify(inputs)).digest('hex').slice(0, 16)}`
 }
 
-/** Whether an earlier run has pushed this image. Throws Failure if its tag has different code. */
+/**
+ * Whether an earlier run has pushed this image. Throws Failure if the registry has an image with
+ * the same tag that was built from different code.
+ */
 export function isReleased(
   images: Pick<Images, 'nameOf' | 'manifestOf'>,
   target: ReleaseTarget,

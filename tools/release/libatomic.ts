@@ -6,7 +6,7 @@ import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:f
 import { join } from 'node:path'
 import { Failure, run } from './programs.ts'
 
-/** Node.js needs glibc 2.28, and the library must not need more. */
+/** Node.js needs glibc 2.28, and our copy of libatomic must not need a newer version. */
 const GLIBC_MINOR = 28
 
 /** Writes the library and its licence to `to`. Downloads into `work`, and needs no root. */

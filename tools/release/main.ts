@@ -58,7 +58,8 @@ runMain(USAGE, () => {
   writeRelease(images, targets, arches, packaged, runbook)
   say(`Version ${VERSION} is in ${relative(ROOT, OUT)}/:\n  ${readdirSync(OUT).join('\n  ')}`)
   if (images.registry === undefined) return
-  // Push only after all builds, so that a failed one leaves no part of a version in the registry.
+  // Push only after all builds have succeeded, so that a failed build doesn't leave an incomplete
+  // version in the registry.
   for (const target of targets) {
     if (missing.includes(target))
       for (const tag of [inputs, VERSION]) images.push(target, arches, tag)

@@ -1,7 +1,8 @@
 /**
- * The Node.js in the packages for servers. It is downloaded with npm, so that a build works behind
- * a registry proxy. A volunteer publishes those npm packages, so node-checksums.json pins the
- * SHA-256 of `bin/node` in each. As a program, this file compares the pins with nodejs.org.
+ * Provides the Node.js that the tarball and the .deb include. It is downloaded with npm, so that a
+ * build works behind a registry proxy. A volunteer publishes those npm packages, so
+ * node-checksums.json pins the SHA-256 of `bin/node` in each. When this file is run as a program,
+ * it compares the pinned checksums with those of the binaries on nodejs.org.
  */
 import { createHash } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -28,7 +29,10 @@ export function nodeVersion(): string {
   return (JSON.parse(text) as { devDependencies: { node: string } }).devDependencies.node
 }
 
-/** Throws Failure if the checksums are those of another version than package.json has. */
+/**
+ * Returns the pinned checksums. Throws Failure if they are for a different Node.js version than
+ * package.json names.
+ */
 export function pinnedChecksums(): Pins {
   const pins = JSON.parse(readFileSync(PINS_FILE, 'utf8')) as Pins
   if (pins.version === nodeVersion()) return pins
@@ -51,7 +55,10 @@ export function nodeFor(cpu: string, cache: string): string {
   return folder
 }
 
-/** Hashes the programs in the official archives, after verifying those with SHASUMS256.txt. */
+/**
+ * Returns the checksums of the `node` binaries in the official archives, after verifying the
+ * archives against SHASUMS256.txt.
+ */
 export function officialChecksums(version: string, site: string = 'https://nodejs.org/dist'): Pins {
   const work = mkdtempSync(join(tmpdir(), 'node-runtime-'))
   const download = (name: string): string => {

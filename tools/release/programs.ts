@@ -5,7 +5,7 @@ import { delimiter, join } from 'node:path'
 
 export const ROOT: string = join(import.meta.dirname, '..', '..')
 
-/** A problem that its message explains, so that no stack is printed. */
+/** An expected error whose message is enough for the user, so no stack trace is printed. */
 export class Failure extends Error {}
 
 /** A program and its arguments. */
@@ -43,7 +43,10 @@ export function say(line: string): void {
   process.stdout.write(`${line}\n`)
 }
 
-/** Prints a Failure with exit code 1, and a wrong option with the usage and exit code 2. */
+/**
+ * Runs a program's main function. A Failure is printed and gives exit code 1. A wrong option prints
+ * the usage and gives exit code 2.
+ */
 export function runMain(usage: string, main: () => void): void {
   try {
     main()

@@ -1,6 +1,7 @@
 /**
  * The SBOM of a release in the format CycloneDX 1.5, read from the files that are shipped.
- * `npm sbom --omit=dev` lists nothing, because every package is bundled or staged.
+ * `npm sbom --omit=dev` can't be used: it lists nothing, because every package is a dev dependency
+ * that is bundled or copied into an image.
  */
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -80,7 +81,10 @@ export function sbomOf(version: string, artifacts: readonly Artifact[]): Sbom {
   }
 }
 
-/** Packages in node_modules or a lock file, and those that the notices of bundles name. */
+/**
+ * Returns the packages that a folder ships: those in node_modules or in a lock file, and those that
+ * a bundle's NOTICES.txt names.
+ */
 function shippedIn(folder: string): readonly ShippedPackage[] {
   return globSync('**/{package.json,package-lock.json,NOTICES.txt}', { cwd: folder })
     .sort()

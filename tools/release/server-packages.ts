@@ -117,8 +117,8 @@ export function buildServerPackages(arch: string, out: string, isFast: boolean =
 }
 
 /**
- * Shell code for our versions of Apache's scripts. Like those, it accepts --config and runs the
- * settings files in that folder.
+ * Shell code for our versions of Apache's scripts. Like Apache's, our scripts accept --config and
+ * run the settings files in that folder.
  */
 const APACHE_SETTINGS = `if [ "$1" = --config ]; then
   ZOOCFGDIR=$2
@@ -147,11 +147,15 @@ ${settings}exec "$ZK_NODE" "$ZK_HOME/${join('bin', readlinkSync(path))}" "$@"
   for (const name of ['zkServer.sh', 'zkCleanup.sh', 'zkcluster']) {
     stageScript(join(FILES, 'bin', name), join(bin, name))
   }
-  // The help text names the command after the file that was started.
+  // Start the server through this link, because the help text takes the command's name from the
+  // name of the file that was started.
   symlinkSync('main.js', join(home, 'dist/node/zkcluster.js'))
 }
 
-/** Adds Node.js, and koffi for Kerberos, because servers have no npm to install it with. */
+/**
+ * Adds Node.js, and koffi for Kerberos, because the target machines have no npm to install koffi
+ * with.
+ */
 function addNativeFiles(home: string, work: string, cpu: string): void {
   const node = nodeFor(cpu, WORK)
   cpSync(join(node, 'bin', 'node'), join(home, 'lib', 'node'))
@@ -165,7 +169,10 @@ function addNativeFiles(home: string, work: string, cpu: string): void {
   }
 }
 
-/** Removes what npm packages bring but no server needs. Only the commands start JavaScript. */
+/**
+ * Removes the files of npm packages that a server doesn't need. It also clears the executable bit
+ * of JavaScript files, because only the commands in bin/ start them.
+ */
 function tidy(home: string): void {
   const unused = ['**/.{npmignore,gitattributes,gitignore}', '@koromix/*/musl_*']
   const modules = join(home, 'node_modules')
@@ -193,8 +200,9 @@ function addDebianFiles(root: string, arch: string): void {
   writeDebianDocs(join(root, 'usr/share/doc/zkcluster'), packagedFolder(arch), DEBIAN_VERSION)
   writeFileSync(join(root, 'DEBIAN', 'conffiles'), `${Object.keys(conffiles).join('\n')}\n`)
   writeChecksums(root)
-  // Older versions of systemd can lose the message of systemd-notify, and then kill a healthy
-  // member at the timeout (https://github.com/systemd/systemd/issues/2739).
+  // The package requires systemd 246 or later. Older versions can lose the message of
+  // systemd-notify, and then kill a healthy member at the timeout
+  // (https://github.com/systemd/systemd/issues/2739).
   const control = `Package: zkcluster
 Version: ${DEBIAN_VERSION}
 Architecture: ${arch}

@@ -8,7 +8,9 @@ import { ROOT } from './programs.ts'
 
 const SHIPPED = ['Dockerfile', 'compose.yaml', 'charts/*/Chart.yaml', 'manifests/**/*.yaml']
 const PAGES = ['README.md', 'docs/**/*.md']
-/** The files that name the version. A release is refused if one of them has another. */
+/**
+ * The files that name the version. A release is refused if one of them names a different version.
+ */
 const FILES = [...SHIPPED, ...PAGES]
 
 /**
@@ -43,7 +45,7 @@ export function packageVersion(): string {
   return (JSON.parse(read('package.json')) as { version: string }).version
 }
 
-/** The shipped files and the pages that name another version than package.json. */
+/** Returns the shipped files and manual pages that name a different version than package.json. */
 export function filesOfOtherVersions(): readonly string[] {
   const version = packageVersion()
   const files = globSync(FILES, { cwd: ROOT })

@@ -1,10 +1,13 @@
-/** The behaviour tests start about fifty servers, and a bundle starts much faster than sources. */
+/**
+ * Bundles the member for the behaviour tests. They start about fifty servers, and a bundle starts
+ * much faster than the sources.
+ */
 import { rmSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
 /**
- * The path of the bundle. It is as deep as node/io, because a member looks for package.json
- * relative to its code.
+ * The path of the bundle. It must be as many levels deep as node/io, because a member finds
+ * package.json by a relative path.
  */
 export const BUNDLED_MEMBER: string = resolve('build', 'test-member', 'main.js')
 

@@ -7,12 +7,15 @@ import type { Result } from './reporter.ts'
 
 export interface Job {
   readonly name: string
-  /** Empty for a check that only has an exit code. */
+  /** The test files. The list is empty for a check that only has an exit code. */
   readonly files: readonly string[]
   /** The arguments of Node.js before the files. */
   readonly flags: readonly string[]
   readonly env?: Readonly<Record<string, string>>
-  /** Ends a process that hangs, for example because a test has left a server behind. */
+  /**
+   * The time after which the process is ended. It may hang, for example because a test has left a
+   * server running.
+   */
   readonly limitMs: number
 }
 
@@ -43,7 +46,7 @@ export async function runJob(
   closeSync(log)
   const end = (): void => {
     child.kill()
-    // A test that only computes doesn't handle SIGTERM.
+    // Follow up with SIGKILL, because a test that is stuck in a computation doesn't handle SIGTERM.
     setTimeout(() => child.kill('SIGKILL'), KILL_AFTER_MS).unref()
   }
   const deadline = setTimeout(end, job.limitMs)

@@ -13,7 +13,8 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   for await (const { type, data } of events) {
     if (type !== 'test:pass' && type !== 'test:fail') continue
     const reason = data.skip ?? data.todo ?? false
-    // The tests of a skipped suite are not reported, so the suite stands for them.
+    // node:test doesn't report the tests of a skipped suite, so report the suite itself instead.
+    // Other suites are left out.
     if (data.details.type === 'suite' && reason === false) continue
     const verdict = type === 'test:pass' ? 'passed' : 'failed'
     const result: Result = {

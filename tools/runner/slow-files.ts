@@ -3,11 +3,11 @@
  * test as slow, give it the option `{ tags: ['slow'] }`.
  */
 export const SLOW_FILES: readonly string[] = [
-  // They build the product.
+  // These tests build the product.
   'client/io/package',
   'node/io/dev/fresh-clone',
 
-  // They start many processes, or wait for real timeouts.
+  // These tests start many processes, or wait for real timeouts.
   'archive/io/archiver',
   'cli/io/backups/past',
   'cli/io/backups/undo',
@@ -29,12 +29,12 @@ export const SLOW_FILES: readonly string[] = [
   'test/interop/behaviours/restart',
   'test/interop/behaviours/time',
 
-  // They reach the real size limits of a member.
+  // These tests reach the real size limits of a member.
   'cli/io/large-trees',
   'node/pipeline/memory/large-reads',
   'node/pipeline/session-closer',
 
-  // They simulate long histories.
+  // These tests simulate long histories.
   'archive/io/simulation',
   'operator/controller/adopted',
   'operator/controller/certificates',

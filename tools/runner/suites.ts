@@ -18,21 +18,24 @@ export interface Plan {
 const MINUTE_MS = 60_000
 const PRODUCT = 'lib,archive,client,cli,dashboard,node,operator'
 const OWN = `{${PRODUCT},test/sim,test/fuzz,test/bench,tools}/**/*.test.ts`
-/** The interop tests that need only Node.js, as long as they leave out Apache. */
+/**
+ * The interop tests that need only Node.js when their comparisons with Apache ZooKeeper are left
+ * out.
+ */
 const BEHAVIOURS = 'test/interop/{behaviours/*,clients/node-client}.test.ts'
 
 /** Tests start many processes. With this cache, each module is compiled once for all of them. */
 const ENV = { NODE_COMPILE_CACHE: resolve('build', 'compiled') }
 
 /**
- * The folders whose tests share one process each. Every process optimises its code anew, so sharing
- * saves time.
+ * The tests of each of these folders share one process. That saves time, because every new process
+ * has to optimise the same code again.
  */
 const GROUPS = ['operator', 'test/sim', 'node/pipeline', 'node']
 
 /**
- * The flags for such a shared process. All cores are busy, so helper threads of the garbage
- * collector would only cost time.
+ * The flags for a process that several test files share. All cores are already busy, so helper
+ * threads of the garbage collector would only cost time.
  */
 const ONE_PROCESS = ['--test', '--test-isolation=none', '--no-parallel-scavenge']
 
@@ -66,7 +69,8 @@ function quick(filters: readonly string[]): Plan {
       ...ENV,
       ZKCLUSTER_SERVERS: 'ours',
       ZKCLUSTER_ENTRY: BUNDLED_MEMBER,
-      // The harness takes a long wait for a hang, but these servers compete with other tests.
+      // Extend the harness's timeouts. It treats a long wait as a hang, but here the servers
+      // compete with other tests for CPU.
       ZKCLUSTER_SLOWNESS: '3',
     },
   }
@@ -85,7 +89,10 @@ function quick(filters: readonly string[]): Plan {
   }
 }
 
-/** What `quick` leaves out, except for slow behaviour tests, which `interop` runs anyway. */
+/**
+ * The plan for the tests that `quick` leaves out. Slow behaviour tests aren't included, because
+ * `interop` runs them anyway.
+ */
 function slow(filters: readonly string[]): Plan {
   const { whole = [], others = [] } = Object.groupBy(find(OWN, filters), file =>
     SLOW_FILES.includes(file) ? 'whole' : 'others',
@@ -103,7 +110,8 @@ function slow(filters: readonly string[]): Plan {
  * half of its time.
  */
 function interop(filters: readonly string[]): Plan {
-  // A test may have to install or compile its peer first.
+  // Allow 30 minutes, because a test may first have to install or compile the software that it
+  // tests against.
   const jobs = find('test/interop/**/*.test.ts', filters).map(file => jobOf(file, [file], [], 30))
   const below = (...folders: readonly string[]): readonly Job[] =>
     jobs.filter(({ name }) => folders.some(folder => name.startsWith(`test/interop/${folder}`)))
@@ -112,7 +120,7 @@ function interop(filters: readonly string[]): Plan {
   const installing = jobs.filter(job => !onlyApache.includes(job) && !withHelm.includes(job))
   return {
     // apt-get and Maven cannot run twice at once, so only the first worker installs packages. The
-    // tests with Helm come last, when CI has installed it.
+    // tests that need Helm come last, so that CI has installed Helm by then.
     workers: [
       [...installing, ...onlyApache],
       [...onlyApache, ...withHelm],
@@ -142,7 +150,7 @@ function coverage(filters: readonly string[]): Plan {
     '--test-reporter=lcov',
     '--test-reporter-destination=build/lcov.info',
   ]
-  // Coverage is imprecise for code from the compile cache.
+  // Turn off the compile cache, because coverage is imprecise for code that comes from it.
   const job = { ...jobOf('coverage', files, flags, 60), env: {} }
   return { workers: files.length === 0 ? [] : [[job]] }
 }
@@ -154,7 +162,7 @@ function find(pattern: string, filters: readonly string[]): readonly string[] {
 }
 
 /**
- * Whether a test file covers pure code. That has no global state, so such tests can share a
+ * Whether a test file covers pure code. Pure code has no global state, so such tests can share a
  * process.
  */
 function isPure(file: string): boolean {
@@ -195,8 +203,9 @@ function jobOf(
 }
 
 /**
- * Distributes the jobs over workers. Tests with sockets spend much of their time waiting. So two
- * more workers than cores start with them at once, while the others compute.
+ * Distributes the jobs over workers. There is one worker per core, and these start with the
+ * CPU-bound tests. Tests with sockets spend much of their time waiting, so two extra workers start
+ * on those right away.
  */
 function planOf(jobs: readonly Job[]): Plan {
   const { computing = [], waiting = [] } = Object.groupBy(jobs, ({ files }) =>
