@@ -230,7 +230,7 @@ export function judge(
     // only while there is one.
     hasQuorum: isCounted
       ? serving >= majority
-      : // A session also fails to open in time if the ensemble is only slow.
+      : // If members are slow, a session that failed to open does not prove a lost quorum.
         (!isRefusing || slow.length > 0) && members.some(each => each.isServing),
     margin: isCounted ? serving - majority : undefined,
     gap,

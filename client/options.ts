@@ -21,8 +21,8 @@ export interface Versioned extends Abortable {
 
 export interface Watched extends Abortable {
   /**
-   * Sets a one-shot watch. The function is called once, when the data or the list of children that
-   * this request has read changes.
+   * Sets a one-shot watch. The function is called once, at the next change of what the request has
+   * read: the znode itself for `getData` and `exists`, or its list of children for `getChildren`.
    */
   readonly watch?: Watcher | undefined
 }

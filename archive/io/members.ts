@@ -103,7 +103,7 @@ export async function membersOf(
       const read = config.jaasFile.readMembers(readConfigFile)
       if (read.login !== undefined) present = read
     } catch {
-      // Keep the previous content, because the file may be in the middle of an update.
+      // Keep the previous passwords, because the JAAS file may be in the middle of an update.
     }
     return present
   }

@@ -16,9 +16,9 @@ import {
 } from './steps.ts'
 
 /**
- * A barrier that clients wait at. After one client has called `set`, all clients that call `wait`
- * are blocked until a client calls `lift`. The barrier is compatible with Curator's
- * DistributedBarrier.
+ * Blocks clients until another client lets them continue. After one client has called `set`, all
+ * clients that call `wait` are blocked until a client calls `lift`. The barrier is compatible with
+ * Curator's DistributedBarrier.
  */
 export class Barrier {
   readonly #zk: ZkClient
@@ -56,10 +56,10 @@ export class Barrier {
 }
 
 /**
- * Synchronizes the start and the end of a task that `count` clients work on. Each client calls
- * `enter` before it starts, which waits until all clients have called `enter`. When it has
- * finished, it calls `leave`, which waits until all clients have called `leave`. The barrier is
- * compatible with Curator's DistributedDoubleBarrier.
+ * Makes `count` clients wait for each other at the start of a task, and again at its end. Each
+ * client calls `enter` before it starts working, and that call waits until all clients have called
+ * `enter`. When a client has finished, it calls `leave`, which waits until all clients have called
+ * `leave`. The barrier is compatible with Curator's DistributedDoubleBarrier.
  */
 export class DoubleBarrier {
   readonly #zk: ZkClient

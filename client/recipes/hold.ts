@@ -18,8 +18,8 @@ declare global {
 }
 
 /**
- * The error that says that a client has lost a lock, a lease or the leadership, or may have lost
- * it. It is the abort reason of `Hold.signal`, and the `run` method of a lock rejects with it.
+ * Means that the client has lost a lock, a lease or the leadership, or may have lost it. This error
+ * is the abort reason of `Hold.signal`, and the `run` method of a lock rejects with it.
  */
 export class LostHoldError extends Error {
   constructor(path: string, reason: string) {
@@ -31,6 +31,10 @@ export class LostHoldError extends Error {
 const DELETED = 'the znode was deleted'
 const IN_DOUBT = 'the session may have expired'
 
+/**
+ * A lock, a semaphore lease or a leadership that this client currently holds. Call `release` when
+ * you are done. A hold can also be lost, so stop the work that depends on it when `signal` aborts.
+ */
 export class Hold {
   /** The path of the znode that represents this hold. */
   readonly path: string

@@ -14,8 +14,8 @@ const WRITE: LineRules = { name: '__WRIT__', rivals: [...WRITERS, ...READERS] }
 const READ: LineRules = { name: '__READ__', rivals: WRITERS }
 
 /**
- * The methods that locks and semaphores have in common. Locks and semaphores are not reentrant: a
- * second `acquire` by the same client waits like any other.
+ * The methods that locks and semaphores have in common. Locks and semaphores are not reentrant: if
+ * a client calls `acquire` twice, the second call is treated as if it came from another client.
  */
 export class Acquirable {
   readonly #line: Pick<Line, 'path' | 'enter' | 'tryEnter'>

@@ -6,8 +6,8 @@ import { Acquirable, MUTEX } from './lock.ts'
 import { checkRecipe, type RecipeOptions } from './steps.ts'
 
 /**
- * A semaphore that grants at most `leases` leases at a time. All clients must pass the same value
- * for `leases`. The semaphore is compatible with Curator's InterProcessSemaphoreV2.
+ * A semaphore, which is a lock that can be held up to `leases` times at once. All clients must pass
+ * the same value for `leases`. The semaphore is compatible with Curator's InterProcessSemaphoreV2.
  */
 export class Semaphore extends Acquirable {
   constructor(zk: ZkClient, path: string, leases: number, options: RecipeOptions = {}) {
