@@ -319,9 +319,9 @@ spec:
                       all clients again.
                     type: boolean
                   keepExistingAcls:
-                    description: Ignores `closeRoot`, unless the operator has already
-                      restricted the root's ACL. The Helm chart sets this field to
-                      preserve the ACLs of data that comes from another ensemble.
+                    description: Makes the operator ignore `closeRoot`, unless it
+                      has already restricted the ACL of `/`. The Helm chart sets this
+                      field to preserve the ACLs of data that comes from another ensemble.
                     type: boolean
                   members:
                     description: Makes the members authenticate each other with a
@@ -523,7 +523,7 @@ spec:
                     description: PriorityClass of the archiver. Defaults to the voters'
                       class, and an empty string means no class. If the archiver has
                       a lower priority than the voters, the scheduler can preempt
-                      it when a voter needs its room.
+                      it to make room for a voter.
                     maxLength: 253
                     type: string
                   resources:
@@ -678,9 +678,9 @@ spec:
                   the operator manages, such as directories, ports, server lines,
                   TLS, authentication providers, the AdminServer and metrics. Passwords
                   aren''t allowed either, so pass them from a Secret through `pod.env`.
-                  One change may raise or lower `tickTime`, `initLimit` or `syncLimit`
-                  by at most a factor of four, because members with old and new values
-                  have to work together during the restart.'
+                  You can change `tickTime`, `initLimit` or `syncLimit` by at most
+                  a factor of four at a time. This is because members with the old
+                  and the new value have to work together during the rolling restart.'
                 maxProperties: 100
                 type: object
                 x-kubernetes-validations:
@@ -834,10 +834,11 @@ spec:
                 type: boolean
               extraServices:
                 description: Additional client Services, for example to keep the Service
-                  name of an ensemble that you have replaced. The operator takes over
-                  an existing Service and keeps its addresses, if the Service has
-                  the label `zkcluster.dev/cluster` and no other controller owns it.
-                  A Service is deleted when you remove its entry or delete the ZkCluster.
+                  name of an ensemble that you have replaced. If the Service already
+                  exists, the operator takes it over and keeps its addresses. For
+                  that, the Service must have the label `zkcluster.dev/cluster`, and
+                  no other controller may own it. A Service is deleted when you remove
+                  its entry or delete the ZkCluster.
                 items:
                   description: An additional Service in this namespace that routes
                     clients to the members.
@@ -1018,9 +1019,9 @@ spec:
                   type: string
                 description: 'Labels for every object that the operator creates for
                   this ensemble, including its pods, PVCs and Secrets. A change restarts
-                  the members one at a time. The keys that the operator sets itself
-                  are ignored: `app.kubernetes.io/name`, `instance` and `managed-by`,
-                  and all keys under `zkcluster.dev/`.'
+                  the members one at a time. You can''t override the labels that the
+                  operator sets itself, so these keys are ignored: `app.kubernetes.io/name`,
+                  `instance` and `managed-by`, and all keys under `zkcluster.dev/`.'
                 maxProperties: 64
                 type: object
               logLevel:
@@ -1146,9 +1147,9 @@ spec:
                     description: Obstacles from `status.migration.obstacles` that
                       should no longer block the migration, because you have resolved
                       them or accept the risk. For example, `MemberDown:2` confirms
-                      that the old member with ID 2 is gone for good. `MemberDown`
-                      without an ID only applies while either one old member or all
-                      of them are down.
+                      that the old member with ID 2 is gone for good. If you write
+                      `MemberDown` without an ID, it only takes effect while exactly
+                      one old member is down, or while all of them are.
                     items:
                       description: The name of an obstacle from `status.migration.obstacles`.
                       maxLength: 32
@@ -1504,9 +1505,9 @@ spec:
                       separateNodes:
                         default: Preferred
                         description: Whether the voters must run on different nodes.
-                          For an observer pool, it applies to the observers of that
-                          pool. In YAML, write `"Off"` in quotes, because it would
-                          otherwise be read as false.
+                          In an observer pool, this field keeps the pool's observers
+                          apart instead. In YAML, write `"Off"` in quotes, because
+                          it would otherwise be read as false.
                         enum:
                         - Preferred
                         - Required
@@ -1714,10 +1715,10 @@ spec:
                     type: string
                   separateNodes:
                     default: Preferred
-                    description: Whether the voters must run on different nodes. For
-                      an observer pool, it applies to the observers of that pool.
-                      In YAML, write `"Off"` in quotes, because it would otherwise
-                      be read as false.
+                    description: Whether the voters must run on different nodes. In
+                      an observer pool, this field keeps the pool's observers apart
+                      instead. In YAML, write `"Off"` in quotes, because it would
+                      otherwise be read as false.
                     enum:
                     - Preferred
                     - Required
@@ -1792,8 +1793,8 @@ spec:
                     x-kubernetes-list-type: atomic
                   envFrom:
                     description: ConfigMaps and Secrets whose keys become environment
-                      variables. Members only read them at startup. Variables in `env`
-                      take precedence, and so does `_JAVA_OPTIONS`, which the operator
+                      variables. Members only read them at startup. They can't override
+                      the variables in `env`, or `_JAVA_OPTIONS`, which the operator
                       sets.
                     items:
                       description: An entry in the standard Kubernetes format.
@@ -1861,8 +1862,9 @@ spec:
                       maxLength: 63
                       type: string
                     description: Additional labels that only voters and observers
-                      get. Use this field if a Service of another chart selects the
-                      pods, so that it sends no clients to the archiver.
+                      get. Use this field for labels that the Service of another chart
+                      selects. That Service then sends no clients to the archiver's
+                      pod.
                     maxProperties: 64
                     type: object
                   securityContext:
@@ -2092,14 +2094,15 @@ spec:
                 default: false
                 description: Spreads the clients evenly across the members after a
                   restart or a scale-up. Each client that is moved loses its connection
-                  for a moment. As a result, Curator's recipes give up their leadership,
-                  and ClickHouse starts a new session.
+                  for a moment. When that happens, a client that leads a Curator election
+                  gives up its leadership, and ClickHouse starts a new session.
                 type: boolean
               rebalanceExempt:
-                description: Which sessions are never moved by rebalancing. `EphemeralOwners`
-                  exempts sessions that own ephemeral znodes, such as lock holders.
-                  By default, these sessions are moved last. Exempt clients still
-                  have to reconnect when their member stops.
+                description: The sessions that rebalancing must never move to another
+                  member. `EphemeralOwners` exempts sessions that own ephemeral znodes,
+                  such as lock holders. By default, no session is exempt, but sessions
+                  with ephemeral znodes are moved last. Exempt clients still have
+                  to reconnect when their member stops.
                 enum:
                 - None
                 - EphemeralOwners
@@ -2189,10 +2192,10 @@ spec:
                 description: Restores a new ensemble from a backup, by default to
                   the latest state. Clients can connect once the restore has finished.
                   This field has no effect on an existing ensemble. If PVCs of this
-                  cluster already exist, the operator keeps their data, and reports
-                  `ClaimInTheWay` if you asked for a different point in time. Set
-                  at most one of `at`, `before` and `snapshot`. A restore needs persistent
-                  storage.
+                  cluster already exist, the operator keeps their data instead of
+                  restoring. If you asked for a different point in time than the PVCs
+                  were restored to, it reports `ClaimInTheWay`. Set at most one of
+                  `at`, `before` and `snapshot`. A restore needs persistent storage.
                 properties:
                   at:
                     description: The point in time to restore, as a timestamp or a
@@ -2221,9 +2224,9 @@ spec:
                       rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                   source:
                     description: The location to restore from, which must contain
-                      a backup. Defaults to `backup.destination`. If you use that
-                      default without a point in time and there is no backup yet,
-                      the ensemble starts empty and reports a warning.
+                      a backup. Defaults to `backup.destination`. With that default,
+                      the ensemble starts empty and reports a warning if there is
+                      no backup yet, unless you have asked for a point in time.
                     properties:
                       caSecretName:
                         description: Name of a Secret whose `ca.crt` holds the CA
@@ -2386,9 +2389,9 @@ spec:
                     properties:
                       restoreFrom:
                         description: Name of a VolumeSnapshot that a new ensemble
-                          starts from. It can be a snapshot of this volume from any
-                          voter. The operator only uses it to create the first voter,
-                          so you can remove the field afterwards. If you have a separate
+                          starts from. You can use the snapshot of any voter's volume.
+                          The operator only uses it to create the first voter, so
+                          you can remove the field afterwards. If you have a separate
                           log volume, set this field for both volumes.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2397,8 +2400,8 @@ spec:
                         description: Size of each member's PVC. Defaults to 8Gi in
                           a new cluster, and to the current size in an existing one.
                           If you increase it, the operator expands one volume at a
-                          time. You can take back an increase as long as no volume
-                          has been expanded yet.
+                          time. You can go back to the previous size as long as no
+                          volume has been expanded yet.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2419,12 +2422,13 @@ spec:
                         self.restoreFrom == oldSelf.restoreFrom)'
                   ephemeral:
                     default: false
-                    description: Stores the data in the pods instead of on persistent
+                    description: 'Stores the data in the pods instead of on persistent
                       volumes. A replaced pod starts empty, and copies the data from
                       the other members. If a majority of the pods are lost at the
                       same time, all data is lost and you have to recreate the ZkCluster.
-                      An ensemble with a single voter restarts empty by itself. You
-                      can't change this field later.
+                      An ensemble with a single voter is the exception: it starts
+                      again automatically, without any data. You can''t change this
+                      field later.'
                     type: boolean
                     x-kubernetes-validations:
                     - message: 'ephemeral: cannot be changed'
@@ -2435,9 +2439,9 @@ spec:
                     properties:
                       restoreFrom:
                         description: Name of a VolumeSnapshot that a new ensemble
-                          starts from. It can be a snapshot of this volume from any
-                          voter. The operator only uses it to create the first voter,
-                          so you can remove the field afterwards. If you have a separate
+                          starts from. You can use the snapshot of any voter's volume.
+                          The operator only uses it to create the first voter, so
+                          you can remove the field afterwards. If you have a separate
                           log volume, set this field for both volumes.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -2446,8 +2450,8 @@ spec:
                         description: Size of each member's PVC. Defaults to 8Gi in
                           a new cluster, and to the current size in an existing one.
                           If you increase it, the operator expands one volume at a
-                          time. You can take back an increase as long as no volume
-                          has been expanded yet.
+                          time. You can go back to the previous size as long as no
+                          volume has been expanded yet.
                         maxLength: 32
                         type: string
                         x-kubernetes-validations:
@@ -2494,9 +2498,9 @@ spec:
                 - message: 'restoreFrom: set it for both data and log, or for neither'
                   rule: '!has(self.log) || has(self.data.restoreFrom) == has(self.log.restoreFrom)'
               tenants:
-                description: Other namespaces that may create ZkUsers and ZkNodes
-                  for this cluster. The cluster's own namespace can always create
-                  them, and may use any path.
+                description: Other namespaces in which you can create ZkUsers and
+                  ZkNodes for this cluster. In the cluster's own namespace, you can
+                  always create them, and they may use any path.
                 items:
                   description: A namespace that may use this cluster, and the subtrees
                     that it may use.
@@ -2514,8 +2518,8 @@ spec:
                       pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
                       type: string
                     paths:
-                      description: The subtrees in which this namespace may create
-                        ZkNodes. A ZkNode takes over any data that already exists
+                      description: The subtrees that the ZkNodes in this namespace
+                        may use. A ZkNode takes over any data that already exists
                         at its path. Defaults to `/tenants/<namespace>`.
                       items:
                         description: The path of a subtree.
@@ -2605,9 +2609,10 @@ spec:
                       lifetimeSeconds:
                         description: How long the certificates that the operator issues
                           are valid. The default is one year. The operator renews
-                          them after a third of their lifetime, so they only expire
-                          if it is down or paused for the remaining two thirds. The
-                          CA is valid ten times as long as the certificates.
+                          them after a third of their lifetime. They can therefore
+                          only expire if the operator is down or paused for all of
+                          the remaining time. The CA is valid ten times as long as
+                          the certificates.
                         format: int64
                         maximum: 63072000
                         minimum: 120
@@ -2620,9 +2625,9 @@ spec:
                         type: string
                       secretName:
                         description: Name of a Secret with your own certificate for
-                          connections between members. Use a dedicated CA and a different
-                          Secret than for clients, because any program with a certificate
-                          from the CA in `ca.crt` can join the ensemble. To add, change
+                          connections between members. Any program with a certificate
+                          from the CA in `ca.crt` can join the ensemble. Use a dedicated
+                          CA, and don't reuse the Secret for clients. To add, change
                           or remove this field, you first have to turn off TLS between
                           members.
                         maxLength: 253
@@ -2659,9 +2664,10 @@ spec:
                 properties:
                   allowDowngrade:
                     default: false
-                    description: Allows an image whose tag has an older version than
-                      the one that all voters are running. You don't need this field
-                      to cancel an upgrade that is still in progress.
+                    description: Allows a downgrade, which is a change to an image
+                      whose tag has an older version than all voters are running.
+                      You don't need this field to cancel an upgrade that is still
+                      in progress.
                     type: boolean
                   canarySeconds:
                     default: 0
@@ -2847,8 +2853,8 @@ spec:
                     format: date-time
                     type: string
                   restorableFrom:
-                    description: The earliest time from which the backups continue
-                      without a gap.
+                    description: Start of the latest period that you can restore to.
+                      The backups have no gap after this time.
                     format: date-time
                     type: string
                   restorableUntil:
@@ -2934,7 +2940,7 @@ spec:
                 maxLength: 8192
                 type: string
               initialized:
-                description: Whether the ensemble has been created. From then on,
+                description: Whether the ensemble has been created. Once this is true,
                   a member with an empty disk must copy the data from the others before
                   it can vote.
                 type: boolean
@@ -2944,7 +2950,8 @@ spec:
                 type: string
               load:
                 description: The current load, as `kubectl get` shows it. With autoscaling,
-                  the target follows after a slash, as in `85%/60%`.
+                  it also shows the target, so `85%/60%` means a load of 85% and a
+                  target of 60%.
                 maxLength: 1024
                 type: string
               logSize:
@@ -2979,9 +2986,9 @@ spec:
                       minimum: 0
                       type: integer
                     lag:
-                      description: Number of transactions by which the member is behind
-                        the leader. It is only reported while both are in the same
-                        epoch.
+                      description: How many transactions the member is behind the
+                        leader. This is only reported while the member and the leader
+                        are in the same epoch.
                       format: int64
                       maximum: 9007199254740991
                       minimum: 0
@@ -3309,19 +3316,20 @@ spec:
                 minimum: 0
                 type: integer
               rebalance:
-                description: The most recent client rebalancing for the cluster, and
-                  for each dedicated observer pool.
+                description: The state of the most recent rebalancing of clients.
+                  There is one entry for the cluster, and one for each dedicated observer
+                  pool.
                 items:
-                  description: The state of client rebalancing among the members behind
-                    one Service.
+                  description: Shows the operator's progress in spreading the clients
+                    of one Service evenly across the members.
                   properties:
                     message:
                       description: A human-readable description of the state.
                       maxLength: 512
                       type: string
                     podsHash:
-                      description: A hash of the pods and their restarts. When it
-                        changes, the operator starts to rebalance the clients.
+                      description: A hash that changes when pods are added, removed
+                        or restarted. The operator then starts to rebalance the clients.
                       maxLength: 512
                       type: string
                     progress:
@@ -3416,9 +3424,10 @@ spec:
                 - service
                 x-kubernetes-list-type: map
               recovery:
-                description: The disks that you can choose from in `spec.recover`.
-                  This field appears when there is no leader, when the ensemble has
-                  split, or when a member refuses to join.
+                description: Describes the data on each voter's disk, so that you
+                  can choose one of them in `spec.recover`. This field appears when
+                  there is no leader, when the ensemble has split, or when a member
+                  refuses to join.
                 properties:
                   disks:
                     description: The disk of each voter that the operator can reach.
@@ -3499,9 +3508,9 @@ spec:
                     type: string
                 type: object
               room:
-                description: Present while a voter can't be scheduled because observers
-                  or the backup pod use the node capacity or ResourceQuota that it
-                  needs.
+                description: Describes how the operator is freeing capacity for a
+                  voter. This field only exists while observers or the backup pod
+                  use up the node capacity or ResourceQuota that the voter needs.
                 properties:
                   lastStopped:
                     description: The last observer or backup pod that the operator
@@ -4047,8 +4056,9 @@ spec:
             description: The path, ACL and quota of the application's subtree.
             properties:
               acl:
-                description: The ACL of the znode at `path`. It isn't inherited, so
-                  clients set the ACLs of the znodes that they create below it.
+                description: The ACL of the znode at `path`. Child znodes don't inherit
+                  this ACL, so clients have to set an ACL on each znode that they
+                  create.
                 items:
                   description: An ACL entry, which grants permissions either to a
                     ZkUser or to a scheme and ID.
@@ -4553,10 +4563,10 @@ spec:
                     type: string
                   separateNodes:
                     default: Preferred
-                    description: Whether the voters must run on different nodes. For
-                      an observer pool, it applies to the observers of that pool.
-                      In YAML, write `"Off"` in quotes, because it would otherwise
-                      be read as false.
+                    description: Whether the voters must run on different nodes. In
+                      an observer pool, this field keeps the pool's observers apart
+                      instead. In YAML, write `"Off"` in quotes, because it would
+                      otherwise be read as false.
                     enum:
                     - Preferred
                     - Required
@@ -4949,7 +4959,8 @@ spec:
                 type: integer
               load:
                 description: The current load, as `kubectl get` shows it. With autoscaling,
-                  the target follows after a slash, as in `85%/60%`.
+                  it also shows the target, so `85%/60%` means a load of 85% and a
+                  target of 60%.
                 maxLength: 1024
                 type: string
               observedGeneration:
@@ -5151,8 +5162,9 @@ spec:
               paths:
                 description: Restricts the user to these subtrees. The user can't
                   read, change or watch other znodes, even if an ACL would allow it.
-                  If the namespace is a `confined` tenant, the default is the tenant's
-                  paths. Otherwise, the user isn't restricted by default.
+                  By default, the user isn't restricted. However, if the cluster's
+                  `spec.tenants` marks this namespace as `confined`, the default is
+                  the `paths` of that tenant.
                 items:
                   description: The path of a subtree.
                   maxLength: 100

@@ -54,7 +54,7 @@ In the tables below, the column "where" says how you can set each key:
 | -D | You can only set the key with \`-D<key>\`. In zoo.cfg, it is ignored with a warning. |
 
 If a key is unknown, the member logs a warning and suggests a similar key. If a key appears twice,
-the last value applies. Comments must be on their own line. Integer properties can also be written
+the last value applies. A comment must be on its own line. Integer properties can also be written
 in hexadecimal or octal. Configuration files can be in UTF-8 or UTF-16, and can have up to 1,048,576
 characters.
 
@@ -98,10 +98,10 @@ function renderVariables(): string {
   )
   return [
     '## Variables of the official image\n',
-    'By default, a member reads `$ZOO_CONF_DIR/zoo.cfg` (`/conf`). If that file is missing, the',
+    'By default, a member reads `zoo.cfg` from `$ZOO_CONF_DIR`, which is normally `/conf`. If that file is missing, the',
     'member writes it from these variables. If the file exists, the variables are ignored with a warning.',
     'Variables that belong to other ZooKeeper images also cause a warning, and some of them [prevent the member from starting](../troubleshooting/startup.md#a-container-refuses-its-variables).\n',
-    '[Container images](images.md) covers file ownership, and the server list after a `reconfig`.\n',
+    '[Container images](images.md) explains who must own the files, and where the server list is saved after a `reconfig`.\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
@@ -132,15 +132,15 @@ function renderBitnami(): string {
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
-    '| `ZOO_SERVERS` | - | `host:2888:3888[:observer][::id]` for each server; one entry means standalone |',
+    '| `ZOO_SERVERS` | - | `host:2888:3888[:observer][::id]` for each server. With only one entry, the server runs standalone |',
     '| `ZOO_SERVER_ID` | `1` | the file `myid`, unless it exists |',
     '| `ZOO_CFG_a_b` | - | the key `a.b` |',
     '| `ZOO_ENABLE_ADMIN_SERVER`, `ZOO_ADMIN_SERVER_ADDRESS` | [depends on other variables](../reference/images.md#access) | `admin.enableServer`, `admin.serverAddress` |',
     '| `ALLOW_ANONYMOUS_LOGIN` or `ALLOW_EMPTY_PASSWORD` | `no` | silences the warning that `ZOO_ENABLE_AUTH` is not set |',
-    '| `ZOO_SERVER_USERS`, `ZOO_SERVER_PASSWORDS` | - | the SASL users of clients, and `sasl.rootUsers` |',
-    '| `ZOO_CLIENT_USER`, `ZOO_CLIENT_PASSWORD` | - | the login of `zkCli.sh` and `zk` in the container |',
+    '| `ZOO_SERVER_USERS`, `ZOO_SERVER_PASSWORDS` | - | the users that clients can log in as with SASL. They also become the `sasl.rootUsers` |',
+    '| `ZOO_CLIENT_USER`, `ZOO_CLIENT_PASSWORD` | - | the user and password with which `zkCli.sh` and `zk` log in from inside the container |',
     '| `ZOO_QUORUM_SERVER_USERS`, `ZOO_QUORUM_SERVER_PASSWORDS`, `ZOO_QUORUM_LEARNER_USER`, `ZOO_QUORUM_LEARNER_PASSWORD` | - | SASL between members |',
-    '| `ZOO_FIPS_MODE` | `yes`; with SASL `no` | `fips-mode` |',
+    '| `ZOO_FIPS_MODE` | `yes`, or `no` if SASL is enabled | `fips-mode` |',
     '| `ZOO_LOG_LEVEL` | `INFO` | the log level, except that warnings are always logged |',
     '',
   ].join('\n')

@@ -192,9 +192,9 @@ spec:
                             - Preferred
                             - Required
                             - "Off"
-                          description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                            observers of that pool. In YAML, write `"Off"` in quotes, because it
-                            would otherwise be read as false.
+                          description: Whether the voters must run on different nodes. In an observer pool, this field keeps
+                            the pool's observers apart instead. In YAML, write `"Off"` in quotes,
+                            because it would otherwise be read as false.
                           default: Preferred
                         separateZones:
                           type: boolean
@@ -524,9 +524,9 @@ spec:
                     they run. You can't set the keys that the operator manages, such as directories,
                     ports, server lines, TLS, authentication providers, the AdminServer and metrics.
                     Passwords aren't allowed either, so pass them from a Secret through `pod.env`.
-                    One change may raise or lower `tickTime`, `initLimit` or `syncLimit` by at most
-                    a factor of four, because members with old and new values have to work together
-                    during the restart."
+                    You can change `tickTime`, `initLimit` or `syncLimit` by at most a factor of
+                    four at a time. This is because members with the old and the new value have to
+                    work together during the rolling restart."
                   default: {}
                   x-kubernetes-validations:
                     - rule: self.all(key, !(key in ['dataDir', 'dataLogDir', 'clientPort', 'clientPortAddress',
@@ -594,19 +594,20 @@ spec:
                     maxLength: 63
                     pattern: ^([a-zA-Z0-9]([-a-zA-Z0-9_.]*[a-zA-Z0-9])?)?$
                   description: "Labels for every object that the operator creates for this ensemble, including its
-                    pods, PVCs and Secrets. A change restarts the members one at a time. The keys
-                    that the operator sets itself are ignored: `app.kubernetes.io/name`, `instance`
-                    and `managed-by`, and all keys under `zkcluster.dev/`."
+                    pods, PVCs and Secrets. A change restarts the members one at a time. You can't
+                    override the labels that the operator sets itself, so these keys are ignored:
+                    `app.kubernetes.io/name`, `instance` and `managed-by`, and all keys under
+                    `zkcluster.dev/`."
                 storage:
                   type: object
                   properties:
                     ephemeral:
                       type: boolean
-                      description: Stores the data in the pods instead of on persistent volumes. A replaced pod starts
+                      description: "Stores the data in the pods instead of on persistent volumes. A replaced pod starts
                         empty, and copies the data from the other members. If a majority of the pods
                         are lost at the same time, all data is lost and you have to recreate the
-                        ZkCluster. An ensemble with a single voter restarts empty by itself. You
-                        can't change this field later.
+                        ZkCluster. An ensemble with a single voter is the exception: it starts again
+                        automatically, without any data. You can't change this field later."
                       default: false
                       x-kubernetes-validations:
                         - rule: self == oldSelf
@@ -619,8 +620,8 @@ spec:
                           maxLength: 32
                           description: Size of each member's PVC. Defaults to 8Gi in a new cluster, and to the current size in
                             an existing one. If you increase it, the operator expands one volume at
-                            a time. You can take back an increase as long as no volume has been
-                            expanded yet.
+                            a time. You can go back to the previous size as long as no volume has
+                            been expanded yet.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
@@ -634,10 +635,10 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
-                            volume from any voter. The operator only uses it to create the first
-                            voter, so you can remove the field afterwards. If you have a separate
-                            log volume, set this field for both volumes.
+                          description: Name of a VolumeSnapshot that a new ensemble starts from. You can use the snapshot of
+                            any voter's volume. The operator only uses it to create the first voter,
+                            so you can remove the field afterwards. If you have a separate log
+                            volume, set this field for both volumes.
                       description: The volume for snapshots and the dynamic configuration. It also holds the transaction
                         logs, unless you set `log`.
                       default: {}
@@ -653,8 +654,8 @@ spec:
                           maxLength: 32
                           description: Size of each member's PVC. Defaults to 8Gi in a new cluster, and to the current size in
                             an existing one. If you increase it, the operator expands one volume at
-                            a time. You can take back an increase as long as no volume has been
-                            expanded yet.
+                            a time. You can go back to the previous size as long as no volume has
+                            been expanded yet.
                           x-kubernetes-validations:
                             - rule: self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')
                               message: expected a size such as 8Gi or 500M; units have no B
@@ -668,10 +669,10 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of this
-                            volume from any voter. The operator only uses it to create the first
-                            voter, so you can remove the field afterwards. If you have a separate
-                            log volume, set this field for both volumes.
+                          description: Name of a VolumeSnapshot that a new ensemble starts from. You can use the snapshot of
+                            any voter's volume. The operator only uses it to create the first voter,
+                            so you can remove the field afterwards. If you have a separate log
+                            volume, set this field for both volumes.
                       description: A separate volume for transaction logs. You can only set this field when you create the
                         cluster.
                       x-kubernetes-validations:
@@ -907,7 +908,7 @@ spec:
                       maxLength: 253
                       description: PriorityClass of the archiver. Defaults to the voters' class, and an empty string means
                         no class. If the archiver has a lower priority than the voters, the
-                        scheduler can preempt it when a voter needs its room.
+                        scheduler can preempt it to make room for a voter.
                   description: Backs up every transaction continuously, so that you can restore a new ZkCluster to any
                     point in time. The backups are kept if you delete the ZkCluster or remove this
                     field. Changing these settings doesn't restart any member.
@@ -1014,8 +1015,9 @@ spec:
                             - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                               message: expected a relative path such as backups/zk
                       description: The location to restore from, which must contain a backup. Defaults to
-                        `backup.destination`. If you use that default without a point in time and
-                        there is no backup yet, the ensemble starts empty and reports a warning.
+                        `backup.destination`. With that default, the ensemble starts empty and
+                        reports a warning if there is no backup yet, unless you have asked for a
+                        point in time.
                       x-kubernetes-validations:
                         - rule: has(self.url) != has(self.claimName)
                           message: expected either url or claimName
@@ -1059,9 +1061,10 @@ spec:
                           message: expected a relative path such as nightly/zk.snapshot
                   description: Restores a new ensemble from a backup, by default to the latest state. Clients can
                     connect once the restore has finished. This field has no effect on an existing
-                    ensemble. If PVCs of this cluster already exist, the operator keeps their data,
-                    and reports `ClaimInTheWay` if you asked for a different point in time. Set at
-                    most one of `at`, `before` and `snapshot`. A restore needs persistent storage.
+                    ensemble. If PVCs of this cluster already exist, the operator keeps their data
+                    instead of restoring. If you asked for a different point in time than the PVCs
+                    were restored to, it reports `ClaimInTheWay`. Set at most one of `at`, `before`
+                    and `snapshot`. A restore needs persistent storage.
                   x-kubernetes-validations:
                     - rule: "[has(self.at), has(self.before), has(self.snapshot)].filter(each, each).size() <= 1"
                       message: expected only one of at, before and snapshot
@@ -1139,9 +1142,9 @@ spec:
                         description: The name of an obstacle from `status.migration.obstacles`.
                       description: Obstacles from `status.migration.obstacles` that should no longer block the migration,
                         because you have resolved them or accept the risk. For example,
-                        `MemberDown:2` confirms that the old member with ID 2 is gone for good.
-                        `MemberDown` without an ID only applies while either one old member or all
-                        of them are down.
+                        `MemberDown:2` confirms that the old member with ID 2 is gone for good. If
+                        you write `MemberDown` without an ID, it only takes effect while exactly one
+                        old member is down, or while all of them are.
                   description: Migrates a running ZooKeeper ensemble into this new cluster, while the clients keep
                     their sessions. If you remove this field during the migration, the migration
                     pauses until you add it again. The field has no effect once the migration has
@@ -1207,9 +1210,9 @@ spec:
                         - Preferred
                         - Required
                         - "Off"
-                      description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                        observers of that pool. In YAML, write `"Off"` in quotes, because it would
-                        otherwise be read as false.
+                      description: Whether the voters must run on different nodes. In an observer pool, this field keeps
+                        the pool's observers apart instead. In YAML, write `"Off"` in quotes,
+                        because it would otherwise be read as false.
                       default: Preferred
                     separateZones:
                       type: boolean
@@ -1505,10 +1508,10 @@ spec:
                           so that the operator recreates it.
                     description: An additional Service in this namespace that routes clients to the members.
                   description: Additional client Services, for example to keep the Service name of an ensemble that
-                    you have replaced. The operator takes over an existing Service and keeps its
-                    addresses, if the Service has the label `zkcluster.dev/cluster` and no other
-                    controller owns it. A Service is deleted when you remove its entry or delete the
-                    ZkCluster.
+                    you have replaced. If the Service already exists, the operator takes it over and
+                    keeps its addresses. For that, the Service must have the label
+                    `zkcluster.dev/cluster`, and no other controller may own it. A Service is
+                    deleted when you remove its entry or delete the ZkCluster.
                 disruptionBudget:
                   type: boolean
                   description: Creates a PodDisruptionBudget that allows one voter to be down at a time. An ensemble
@@ -1596,11 +1599,10 @@ spec:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a Secret with your own certificate for connections between members. Use a
-                            dedicated CA and a different Secret than for clients, because any
-                            program with a certificate from the CA in `ca.crt` can join the
-                            ensemble. To add, change or remove this field, you first have to turn
-                            off TLS between members.
+                          description: Name of a Secret with your own certificate for connections between members. Any program
+                            with a certificate from the CA in `ca.crt` can join the ensemble. Use a
+                            dedicated CA, and don't reuse the Secret for clients. To add, change or
+                            remove this field, you first have to turn off TLS between members.
                           x-kubernetes-validations:
                             - rule: self == oldSelf
                               message: "secretName: cannot be changed, because members with the old and the new one might not
@@ -1617,9 +1619,9 @@ spec:
                           minimum: 120
                           maximum: 63072000
                           description: How long the certificates that the operator issues are valid. The default is one year.
-                            The operator renews them after a third of their lifetime, so they only
-                            expire if it is down or paused for the remaining two thirds. The CA is
-                            valid ten times as long as the certificates.
+                            The operator renews them after a third of their lifetime. They can
+                            therefore only expire if the operator is down or paused for all of the
+                            remaining time. The CA is valid ten times as long as the certificates.
                       description: Enables TLS between members. If you set it to `{}`, the operator creates a CA for this
                         ensemble, and issues and renews the certificates. Enabling or disabling TLS
                         in a running ensemble takes three rolling restarts, so that the members can
@@ -1702,8 +1704,8 @@ spec:
                       default: false
                     keepExistingAcls:
                       type: boolean
-                      description: Ignores `closeRoot`, unless the operator has already restricted the root's ACL. The
-                        Helm chart sets this field to preserve the ACLs of data that comes from
+                      description: Makes the operator ignore `closeRoot`, unless it has already restricted the ACL of `/`.
+                        The Helm chart sets this field to preserve the ACLs of data that comes from
                         another ensemble.
                     rootUsers:
                       type: array
@@ -1785,7 +1787,7 @@ spec:
                           x-kubernetes-validations:
                             - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                               message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
-                        description: The subtrees in which this namespace may create ZkNodes. A ZkNode takes over any data
+                        description: The subtrees that the ZkNodes in this namespace may use. A ZkNode takes over any data
                           that already exists at its path. Defaults to `/tenants/<namespace>`.
                       confined:
                         type: boolean
@@ -1814,8 +1816,8 @@ spec:
                           - rule: has(self.znodes) || has(self.bytes)
                             message: expected znodes or bytes
                     description: A namespace that may use this cluster, and the subtrees that it may use.
-                  description: Other namespaces that may create ZkUsers and ZkNodes for this cluster. The cluster's
-                    own namespace can always create them, and may use any path.
+                  description: Other namespaces in which you can create ZkUsers and ZkNodes for this cluster. In the
+                    cluster's own namespace, you can always create them, and they may use any path.
                 probes:
                   type: object
                   properties:
@@ -2010,8 +2012,9 @@ spec:
                       additionalProperties:
                         type: string
                         maxLength: 63
-                      description: Additional labels that only voters and observers get. Use this field if a Service of
-                        another chart selects the pods, so that it sends no clients to the archiver.
+                      description: Additional labels that only voters and observers get. Use this field for labels that
+                        the Service of another chart selects. That Service then sends no clients to
+                        the archiver's pod.
                     annotations:
                       type: object
                       maxProperties: 64
@@ -2052,7 +2055,7 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                         description: An entry in the standard Kubernetes format.
                       description: ConfigMaps and Secrets whose keys become environment variables. Members only read them
-                        at startup. Variables in `env` take precedence, and so does `_JAVA_OPTIONS`,
+                        at startup. They can't override the variables in `env`, or `_JAVA_OPTIONS`,
                         which the operator sets.
                     serviceAccountName:
                       type: string
@@ -2233,9 +2236,9 @@ spec:
                       default: Rolling
                     allowDowngrade:
                       type: boolean
-                      description: Allows an image whose tag has an older version than the one that all voters are
-                        running. You don't need this field to cancel an upgrade that is still in
-                        progress.
+                      description: Allows a downgrade, which is a change to an image whose tag has an older version than
+                        all voters are running. You don't need this field to cancel an upgrade that
+                        is still in progress.
                       default: false
                     minReadySeconds:
                       type: integer
@@ -2271,17 +2274,19 @@ spec:
                 rebalanceClients:
                   type: boolean
                   description: Spreads the clients evenly across the members after a restart or a scale-up. Each
-                    client that is moved loses its connection for a moment. As a result, Curator's
-                    recipes give up their leadership, and ClickHouse starts a new session.
+                    client that is moved loses its connection for a moment. When that happens, a
+                    client that leads a Curator election gives up its leadership, and ClickHouse
+                    starts a new session.
                   default: false
                 rebalanceExempt:
                   type: string
                   enum:
                     - None
                     - EphemeralOwners
-                  description: Which sessions are never moved by rebalancing. `EphemeralOwners` exempts sessions that
-                    own ephemeral znodes, such as lock holders. By default, these sessions are moved
-                    last. Exempt clients still have to reconnect when their member stops.
+                  description: The sessions that rebalancing must never move to another member. `EphemeralOwners`
+                    exempts sessions that own ephemeral znodes, such as lock holders. By default, no
+                    session is exempt, but sessions with ephemeral znodes are moved last. Exempt
+                    clients still have to reconnect when their member stops.
                 recover:
                   type: object
                   required:
@@ -2404,8 +2409,8 @@ spec:
                   description: A one-sentence summary of the current state.
                 initialized:
                   type: boolean
-                  description: Whether the ensemble has been created. From then on, a member with an empty disk must
-                    copy the data from the others before it can vote.
+                  description: Whether the ensemble has been created. Once this is true, a member with an empty disk
+                    must copy the data from the others before it can vote.
                 voters:
                   type: integer
                   format: int64
@@ -2535,8 +2540,8 @@ spec:
                         format: int64
                         minimum: 0
                         maximum: 9007199254740991
-                        description: Number of transactions by which the member is behind the leader. It is only reported
-                          while both are in the same epoch.
+                        description: How many transactions the member is behind the leader. This is only reported while the
+                          member and the leader are in the same epoch.
                       version:
                         type: string
                         maxLength: 128
@@ -2550,8 +2555,8 @@ spec:
                 load:
                   type: string
                   maxLength: 1024
-                  description: The current load, as `kubectl get` shows it. With autoscaling, the target follows after
-                    a slash, as in `85%/60%`.
+                  description: The current load, as `kubectl get` shows it. With autoscaling, it also shows the
+                    target, so `85%/60%` means a load of 85% and a target of 60%.
                 autoscaling:
                   type: array
                   maxItems: 11
@@ -2637,8 +2642,8 @@ spec:
                       podsHash:
                         type: string
                         maxLength: 512
-                        description: A hash of the pods and their restarts. When it changes, the operator starts to
-                          rebalance the clients.
+                        description: A hash that changes when pods are added, removed or restarted. The operator then starts
+                          to rebalance the clients.
                       state:
                         type: string
                         maxLength: 512
@@ -2714,9 +2719,10 @@ spec:
                               checked the progress.
                         description: Progress of the current rebalancing, in which the operator disconnects clients in
                           several rounds.
-                    description: The state of client rebalancing among the members behind one Service.
-                  description: The most recent client rebalancing for the cluster, and for each dedicated observer
-                    pool.
+                    description: Shows the operator's progress in spreading the clients of one Service evenly across the
+                      members.
+                  description: The state of the most recent rebalancing of clients. There is one entry for the
+                    cluster, and one for each dedicated observer pool.
                 room:
                   type: object
                   required:
@@ -2770,8 +2776,9 @@ spec:
                         description: The temporary limit for one observer pool, or for the backup pod.
                       description: Temporary limits on the number of observers and backup pods. The operator removes the
                         limits if they didn't help.
-                  description: Present while a voter can't be scheduled because observers or the backup pod use the
-                    node capacity or ResourceQuota that it needs.
+                  description: Describes how the operator is freeing capacity for a voter. This field only exists
+                    while observers or the backup pod use up the node capacity or ResourceQuota that
+                    the voter needs.
                 setAside:
                   type: array
                   maxItems: 256
@@ -2853,8 +2860,9 @@ spec:
                             description: The command to run if you want to continue with this disk's data.
                         description: A summary of the data on one voter's disk.
                       description: The disk of each voter that the operator can reach.
-                  description: The disks that you can choose from in `spec.recover`. This field appears when there is
-                    no leader, when the ensemble has split, or when a member refuses to join.
+                  description: Describes the data on each voter's disk, so that you can choose one of them in
+                    `spec.recover`. This field appears when there is no leader, when the ensemble
+                    has split, or when a member refuses to join.
                 backup:
                   type: object
                   properties:
@@ -2865,7 +2873,8 @@ spec:
                     restorableFrom:
                       type: string
                       format: date-time
-                      description: The earliest time from which the backups continue without a gap.
+                      description: Start of the latest period that you can restore to. The backups have no gap after this
+                        time.
                     restorableUntil:
                       type: string
                       format: date-time

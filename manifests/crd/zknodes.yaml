@@ -133,8 +133,8 @@ spec:
                     x-kubernetes-validations:
                       - rule: "has(self.user) ? !has(self.scheme) && !has(self.id) : has(self.scheme) && has(self.id)"
                         message: expected either user, or scheme and id
-                  description: The ACL of the znode at `path`. It isn't inherited, so clients set the ACLs of the
-                    znodes that they create below it.
+                  description: The ACL of the znode at `path`. Child znodes don't inherit this ACL, so clients have to
+                    set an ACL on each znode that they create.
                 quota:
                   type: object
                   properties:

@@ -127,9 +127,9 @@ spec:
                       - rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')"
                         message: expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats
                   description: Restricts the user to these subtrees. The user can't read, change or watch other
-                    znodes, even if an ACL would allow it. If the namespace is a `confined` tenant,
-                    the default is the tenant's paths. Otherwise, the user isn't restricted by
-                    default.
+                    znodes, even if an ACL would allow it. By default, the user isn't restricted.
+                    However, if the cluster's `spec.tenants` marks this namespace as `confined`, the
+                    default is the `paths` of that tenant.
                 rotatedAt:
                   type: string
                   format: date-time

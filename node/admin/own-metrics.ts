@@ -42,7 +42,7 @@ export const STATE_GAUGES = {
   zkcluster_snapshot_timestamp_seconds: 'The time when the newest snapshot was written.',
   zkcluster_transactions_since_snapshot: 'The number of transactions since the newest snapshot.',
   zkcluster_certificate_not_before_timestamp_seconds:
-    'The start of the validity period of the TLS certificate that expires first.',
+    "The time when this member's TLS certificate became valid. If it has several certificates, this refers to the one that expires first.",
   zkcluster_certificate_not_after_timestamp_seconds:
     "The time when the first of this member's TLS certificates expires.",
 } as const
@@ -138,7 +138,7 @@ export const MNTR_GAUGES = {
   memory_clients_max_bytes:
     'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
   load_utilization_percent:
-    "How busy the member is, not counting time spent waiting for the disk. This is the higher of two values: the process's CPU usage relative to its CPU limit, and the main thread's CPU usage relative to the time in which a core was available to it.",
+    "How busy the member is, not counting time spent waiting for the disk. This is the higher of two values. One is the process's CPU usage as a share of its CPU limit. The other is the main thread's CPU usage as a share of the time in which it could get a core.",
   load_write_utilization_percent:
     'An estimate of the utilization that writes cause. It assumes that a write costs as much as five reads, but no more than 1 ms of CPU time.',
   load_reads_per_second: 'The rate of replies to reads and pings, and of watch events.',

@@ -95,9 +95,9 @@ export const AUTH: Field = {
     keepExistingAcls: {
       kind: 'boolean',
       description:
-        "Ignores `closeRoot`, unless the operator has already restricted the root's ACL. The " +
-        'Helm chart sets this field to preserve the ACLs of data that comes from another ' +
-        'ensemble.',
+        'Makes the operator ignore `closeRoot`, unless it has already restricted the ACL of ' +
+        '`/`. The Helm chart sets this field to preserve the ACLs of data that comes from ' +
+        'another ensemble.',
     },
     rootUsers: {
       kind: 'list',
@@ -170,8 +170,9 @@ export const TENANTS: Field = {
   keys: ['namespace'],
   maxItems: 200,
   description:
-    "Other namespaces that may create ZkUsers and ZkNodes for this cluster. The cluster's own " +
-    'namespace can always create them, and may use any path.',
+    'Other namespaces in which you can create ZkUsers and ZkNodes for this cluster. In ' +
+    "the cluster's own namespace, you can always create them, and they may use any " +
+    'path.',
   items: {
     kind: 'object',
     name: 'Tenant',
@@ -191,7 +192,7 @@ export const TENANTS: Field = {
         maxItems: 16,
         items: { ...PATH, description: 'The path of a subtree.' },
         description:
-          'The subtrees in which this namespace may create ZkNodes. A ZkNode takes over any ' +
+          'The subtrees that the ZkNodes in this namespace may use. A ZkNode takes over any ' +
           'data that already exists at its path. Defaults to `/tenants/<namespace>`.',
       },
       confined: {

@@ -87,8 +87,8 @@ const COUNT = { ...integer(0), required: true } as const
 export const LOAD: Field = {
   ...TEXT,
   description:
-    'The current load, as `kubectl get` shows it. With autoscaling, the target follows after ' +
-    'a slash, as in `85%/60%`.',
+    'The current load, as `kubectl get` shows it. With autoscaling, it also shows the ' +
+    'target, so `85%/60%` means a load of 85% and a target of 60%.',
 }
 
 const SUMMARY: Readonly<Record<string, Field>> = {

@@ -205,8 +205,8 @@ export const BACKUP: Field = {
       maxLength: 253,
       description:
         "PriorityClass of the archiver. Defaults to the voters' class, and an empty string " +
-        'means no class. If the archiver has a lower priority than the voters, the scheduler ' +
-        'can preempt it when a voter needs its room.',
+        'means no class. If the archiver has a lower priority than the voters, the ' +
+        'scheduler can preempt it to make room for a voter.',
     },
   },
 }
@@ -216,16 +216,17 @@ export const RESTORE: Field = {
   name: 'Restore',
   description:
     'Restores a new ensemble from a backup, by default to the latest state. Clients can ' +
-    'connect once the restore has finished. This field has no effect on an existing ensemble. ' +
-    'If PVCs of this cluster already exist, the operator keeps their data, and reports ' +
-    '`ClaimInTheWay` if you asked for a different point in time. Set at most one of `at`, ' +
-    '`before` and `snapshot`. A restore needs persistent storage.',
+    'connect once the restore has finished. This field has no effect on an existing ' +
+    'ensemble. If PVCs of this cluster already exist, the operator keeps their data ' +
+    'instead of restoring. If you asked for a different point in time than the PVCs ' +
+    'were restored to, it reports `ClaimInTheWay`. Set at most one of `at`, `before` ' +
+    'and `snapshot`. A restore needs persistent storage.',
   fields: {
     source: location(
       'RestoreSource',
       'The location to restore from, which must contain a backup. Defaults to ' +
-        '`backup.destination`. If you use that default without a point in time and there is no ' +
-        'backup yet, the ensemble starts empty and reports a warning.',
+        '`backup.destination`. With that default, the ensemble starts empty and reports a ' +
+        'warning if there is no backup yet, unless you have asked for a point in time.',
     ),
     at: text(
       40,
@@ -304,7 +305,10 @@ export const BACKUP_STATUS: Field = {
       maxLength: 32,
       description: 'ID of the timeline that new backups are written to.',
     },
-    restorableFrom: timeField('The earliest time from which the backups continue without a gap.'),
+    restorableFrom: timeField(
+      'Start of the latest period that you can restore to. The backups have no gap after ' +
+        'this time.',
+    ),
     restorableUntil: timeField(
       'The latest time that you can restore to. This value can be up to a minute out of date.',
     ),

@@ -24,9 +24,9 @@ export const PLACEMENT: ObjectSchema = {
       enum: ['Preferred', 'Required', 'Off'],
       default: 'Preferred',
       description:
-        'Whether the voters must run on different nodes. For an observer pool, it applies to ' +
-        'the observers of that pool. In YAML, write `"Off"` in quotes, because it would ' +
-        'otherwise be read as false.',
+        'Whether the voters must run on different nodes. In an observer pool, this field ' +
+        'keeps the pool\'s observers apart instead. In YAML, write `"Off"` in quotes, ' +
+        'because it would otherwise be read as false.',
     },
     separateZones: {
       kind: 'boolean',

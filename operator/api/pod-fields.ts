@@ -235,8 +235,9 @@ export const POD: Field = {
       maxProperties: 64,
       maxLength: 63,
       description:
-        'Additional labels that only voters and observers get. Use this field if a Service of ' +
-        'another chart selects the pods, so that it sends no clients to the archiver.',
+        'Additional labels that only voters and observers get. Use this field for labels ' +
+        'that the Service of another chart selects. That Service then sends no clients to ' +
+        "the archiver's pod.",
     },
     annotations: {
       kind: 'map',
@@ -248,9 +249,9 @@ export const POD: Field = {
     env: ENVIRONMENT,
     envFrom: foreignList(
       'core/v1 EnvFromSource',
-      'ConfigMaps and Secrets whose keys become environment variables. Members only read them ' +
-        'at startup. Variables in `env` take precedence, and so does `_JAVA_OPTIONS`, which the ' +
-        'operator sets.',
+      'ConfigMaps and Secrets whose keys become environment variables. Members only read ' +
+        "them at startup. They can't override the variables in `env`, or `_JAVA_OPTIONS`, " +
+        'which the operator sets.',
     ),
     serviceAccountName: {
       ...OBJECT_NAME,
@@ -376,8 +377,9 @@ export const UPDATE: Field = {
       kind: 'boolean',
       default: false,
       description:
-        'Allows an image whose tag has an older version than the one that all voters are ' +
-        "running. You don't need this field to cancel an upgrade that is still in progress.",
+        'Allows a downgrade, which is a change to an image whose tag has an older version ' +
+        "than all voters are running. You don't need this field to cancel an upgrade that " +
+        'is still in progress.',
     },
     minReadySeconds: {
       ...integer(0, 3600),

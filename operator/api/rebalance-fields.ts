@@ -6,18 +6,20 @@ export const REBALANCE_CLIENTS: Field = {
   kind: 'boolean',
   default: false,
   description:
-    'Spreads the clients evenly across the members after a restart or a scale-up. Each client ' +
-    "that is moved loses its connection for a moment. As a result, Curator's recipes give up " +
-    'their leadership, and ClickHouse starts a new session.',
+    'Spreads the clients evenly across the members after a restart or a scale-up. Each ' +
+    'client that is moved loses its connection for a moment. When that happens, a ' +
+    'client that leads a Curator election gives up its leadership, and ClickHouse ' +
+    'starts a new session.',
 }
 
 export const REBALANCE_EXEMPT: Field = {
   kind: 'string',
   enum: ['None', 'EphemeralOwners'],
   description:
-    'Which sessions are never moved by rebalancing. `EphemeralOwners` exempts sessions that ' +
-    'own ephemeral znodes, such as lock holders. By default, these sessions are moved last. ' +
-    'Exempt clients still have to reconnect when their member stops.',
+    'The sessions that rebalancing must never move to another member. `EphemeralOwners` ' +
+    'exempts sessions that own ephemeral znodes, such as lock holders. By default, no ' +
+    'session is exempt, but sessions with ephemeral znodes are moved last. Exempt ' +
+    'clients still have to reconnect when their member stops.',
 }
 
 function count(description: string): Field {
@@ -34,17 +36,20 @@ export const REBALANCE_STATUS: Field = {
   keys: ['service'],
   maxItems: POOLS_MAX + 1,
   description:
-    'The most recent client rebalancing for the cluster, and for each dedicated observer pool.',
+    'The state of the most recent rebalancing of clients. There is one entry for the ' +
+    'cluster, and one for each dedicated observer pool.',
   items: {
     kind: 'object',
     name: 'RebalanceStatus',
-    description: 'The state of client rebalancing among the members behind one Service.',
+    description:
+      "Shows the operator's progress in spreading the clients of one Service evenly " +
+      'across the members.',
     fields: {
       service: text('Name of the Service.'),
       podsHash: {
         ...text(
-          'A hash of the pods and their restarts. When it changes, the operator starts to ' +
-            'rebalance the clients.',
+          'A hash that changes when pods are added, removed or restarted. The operator then ' +
+            'starts to rebalance the clients.',
         ),
         isInternal: true,
       },

@@ -33,8 +33,9 @@ export const RECOVERY: Field = {
   kind: 'object',
   name: 'RecoveryStatus',
   description:
-    'The disks that you can choose from in `spec.recover`. This field appears when there is ' +
-    'no leader, when the ensemble has split, or when a member refuses to join.',
+    "Describes the data on each voter's disk, so that you can choose one of them in " +
+    '`spec.recover`. This field appears when there is no leader, when the ensemble has ' +
+    'split, or when a member refuses to join.',
   fields: {
     token: {
       ...TOKEN,

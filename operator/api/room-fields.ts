@@ -10,8 +10,9 @@ export const ROOM_STATUS: Field = {
   name: 'RoomStatus',
   isInternal: true,
   description:
-    "Present while a voter can't be scheduled because observers or the backup pod use the " +
-    'node capacity or ResourceQuota that it needs.',
+    'Describes how the operator is freeing capacity for a voter. This field only exists ' +
+    'while observers or the backup pod use up the node capacity or ResourceQuota that ' +
+    'the voter needs.',
   fields: {
     voter: { ...TEXT, description: 'Name of the pod that is waiting for capacity.' },
     situation: {

@@ -174,10 +174,11 @@ export const EXTRA_SERVICES: Field = {
   keys: ['name'],
   maxItems: 16,
   description:
-    'Additional client Services, for example to keep the Service name of an ensemble that you ' +
-    'have replaced. The operator takes over an existing Service and keeps its addresses, if ' +
-    'the Service has the label `zkcluster.dev/cluster` and no other controller owns it. A ' +
-    'Service is deleted when you remove its entry or delete the ZkCluster.',
+    'Additional client Services, for example to keep the Service name of an ensemble ' +
+    'that you have replaced. If the Service already exists, the operator takes it over ' +
+    'and keeps its addresses. For that, the Service must have the label ' +
+    '`zkcluster.dev/cluster`, and no other controller may own it. A Service is deleted ' +
+    'when you remove its entry or delete the ZkCluster.',
   items: {
     kind: 'object',
     name: 'ExtraService',

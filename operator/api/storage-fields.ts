@@ -16,17 +16,17 @@ function volume(name: string, description: string): ObjectSchema {
         description:
           `Size of each member's PVC. Defaults to ${DEFAULT_SIZE} in a new cluster, and to ` +
           'the current size in an existing one. If you increase it, the operator expands one ' +
-          'volume at a time. You can take back an increase as long as no volume has been ' +
-          'expanded yet.',
+          'volume at a time. You can go back to the previous size as long as no volume has ' +
+          'been expanded yet.',
       },
       storageClassName: STORAGE_CLASS,
       restoreFrom: {
         ...OBJECT_NAME,
         description:
-          'Name of a VolumeSnapshot that a new ensemble starts from. It can be a snapshot of ' +
-          'this volume from any voter. The operator only uses it to create the first voter, ' +
-          'so you can remove the field afterwards. If you have a separate log volume, set ' +
-          'this field for both volumes.',
+          'Name of a VolumeSnapshot that a new ensemble starts from. You can use the snapshot ' +
+          "of any voter's volume. The operator only uses it to create the first voter, so you " +
+          'can remove the field afterwards. If you have a separate log volume, set this field ' +
+          'for both volumes.',
       },
     },
     rules: [
@@ -71,11 +71,11 @@ export const STORAGE: ObjectSchema = {
       kind: 'boolean',
       default: false,
       description:
-        'Stores the data in the pods instead of on persistent volumes. A replaced pod starts ' +
-        'empty, and copies the data from the other members. If a majority of the pods are ' +
-        'lost at the same time, all data is lost and you have to recreate the ZkCluster. An ' +
-        "ensemble with a single voter restarts empty by itself. You can't change this field " +
-        'later.',
+        'Stores the data in the pods instead of on persistent volumes. A replaced pod ' +
+        'starts empty, and copies the data from the other members. If a majority of the ' +
+        'pods are lost at the same time, all data is lost and you have to recreate the ' +
+        'ZkCluster. An ensemble with a single voter is the exception: it starts again ' +
+        "automatically, without any data. You can't change this field later.",
       rules: [{ rule: 'self == oldSelf', message: 'ephemeral: cannot be changed' }],
     },
     data: {

@@ -85,10 +85,10 @@ export const TLS: Field = {
         secretName: {
           ...OBJECT_NAME,
           description:
-            'Name of a Secret with your own certificate for connections between members. Use ' +
-            'a dedicated CA and a different Secret than for clients, because any program with ' +
-            'a certificate from the CA in `ca.crt` can join the ensemble. To add, change or ' +
-            'remove this field, you first have to turn off TLS between members.',
+            'Name of a Secret with your own certificate for connections between members. Any ' +
+            'program with a certificate from the CA in `ca.crt` can join the ensemble. Use a ' +
+            "dedicated CA, and don't reuse the Secret for clients. To add, change or remove " +
+            'this field, you first have to turn off TLS between members.',
           rules: [
             {
               rule: 'self == oldSelf',
@@ -110,9 +110,9 @@ export const TLS: Field = {
           ...integer(120, 2 * CERTIFICATE_SECONDS),
           description:
             'How long the certificates that the operator issues are valid. The default is one ' +
-            'year. The operator renews them after a third of their lifetime, so they only ' +
-            'expire if it is down or paused for the remaining two thirds. The CA is valid ten ' +
-            'times as long as the certificates.',
+            'year. The operator renews them after a third of their lifetime. They can therefore ' +
+            'only expire if the operator is down or paused for all of the remaining time. The ' +
+            'CA is valid ten times as long as the certificates.',
         },
       },
     },

@@ -453,7 +453,9 @@ export interface Auth {
    * can read these znodes, but only `rootUsers` can change them.
    */
   readonly closeRoot: boolean
-  /** Ignores `closeRoot`, unless the operator has already restricted the root's ACL. */
+  /**
+   * Makes the operator ignore `closeRoot`, unless it has already restricted the ACL of `/`.
+   */
   readonly keepExistingAcls?: boolean
   /** The SASL users that keep full permissions on the znodes that `closeRoot` restricts. */
   readonly rootUsers?: readonly string[]
@@ -473,7 +475,7 @@ export interface TenantQuota {
 export interface Tenant {
   /** Name of the namespace. */
   readonly namespace: string
-  /** The subtrees in which this namespace may create ZkNodes. */
+  /** The subtrees that the ZkNodes in this namespace may use. */
   readonly paths?: readonly string[]
   /** Restricts the ZkUsers of this namespace to `paths`. */
   readonly confined?: boolean
@@ -565,8 +567,8 @@ export interface Update {
    */
   readonly strategy: 'Rolling' | 'OnDelete'
   /**
-   * Allows an image whose tag has an older version than the one that all voters are
-   * running.
+   * Allows a downgrade, which is a change to an image whose tag has an older version than
+   * all voters are running.
    */
   readonly allowDowngrade: boolean
   /**
@@ -667,7 +669,7 @@ export interface ZkClusterSpec {
   readonly kerberos?: Kerberos
   /** Enables password authentication, so that clients can log in as ZkUsers. */
   readonly auth?: Auth
-  /** Other namespaces that may create ZkUsers and ZkNodes for this cluster. */
+  /** Other namespaces in which you can create ZkUsers and ZkNodes for this cluster. */
   readonly tenants?: readonly Tenant[]
   /** Timing of the startup, liveness and readiness probes. */
   readonly probes: Probes
@@ -686,7 +688,7 @@ export interface ZkClusterSpec {
   readonly restartedAt?: string
   /** Spreads the clients evenly across the members after a restart or a scale-up. */
   readonly rebalanceClients: boolean
-  /** Which sessions are never moved by rebalancing. */
+  /** The sessions that rebalancing must never move to another member. */
   readonly rebalanceExempt?: 'None' | 'EphemeralOwners'
   /** Chooses the member whose data the ensemble continues with. */
   readonly recover?: Recover
@@ -732,7 +734,7 @@ export interface MemberStatus {
   readonly utilizationPercent?: number
   /** The zxid of the member's last transaction. */
   readonly zxid?: string
-  /** Number of transactions by which the member is behind the leader. */
+  /** How many transactions the member is behind the leader. */
   readonly lag?: number
   /** The member's version, in the format `3.9.6-zkcluster-VERSION-BUILD`. */
   readonly version?: string
@@ -795,11 +797,14 @@ export interface RebalanceProgress {
   readonly shedSinceCheck: number
 }
 
-/** The state of client rebalancing among the members behind one Service. */
+/**
+ * Shows the operator's progress in spreading the clients of one Service evenly across the
+ * members.
+ */
 export interface RebalanceStatus {
   /** Name of the Service. */
   readonly service: string
-  /** A hash of the pods and their restarts. */
+  /** A hash that changes when pods are added, removed or restarted. */
   readonly podsHash: string
   /** The state is `Waiting` or `Moving` while rebalancing is in progress. */
   readonly state: string
@@ -822,10 +827,7 @@ export interface RoomLimit {
   readonly replicas: number
 }
 
-/**
- * Present while a voter can't be scheduled because observers or the backup pod use the node
- * capacity or ResourceQuota that it needs.
- */
+/** Describes how the operator is freeing capacity for a voter. */
 export interface RoomStatus {
   /** Name of the pod that is waiting for capacity. */
   readonly voter: string
@@ -868,7 +870,10 @@ export interface DiskStatus {
   readonly command: string
 }
 
-/** The disks that you can choose from in `spec.recover`. */
+/**
+ * Describes the data on each voter's disk, so that you can choose one of them in
+ * `spec.recover`.
+ */
 export interface RecoveryStatus {
   /** A token that identifies the current state of the disks. */
   readonly token: string
@@ -880,7 +885,7 @@ export interface RecoveryStatus {
 export interface BackupStatus {
   /** ID of the timeline that new backups are written to. */
   readonly timeline?: string
-  /** The earliest time from which the backups continue without a gap. */
+  /** Start of the latest period that you can restore to. */
   readonly restorableFrom?: string
   /** The latest time that you can restore to. */
   readonly restorableUntil?: string
@@ -1061,22 +1066,19 @@ export interface ZkClusterStatus {
   readonly load?: string
   /** A summary for each autoscaled observer pool. */
   readonly autoscaling?: readonly PoolScaling[]
-  /**
-   * The most recent client rebalancing for the cluster, and for each dedicated observer
-   * pool.
-   */
+  /** The state of the most recent rebalancing of clients. */
   readonly rebalance?: readonly RebalanceStatus[]
-  /**
-   * Present while a voter can't be scheduled because observers or the backup pod use the
-   * node capacity or ResourceQuota that it needs.
-   */
+  /** Describes how the operator is freeing capacity for a voter. */
   readonly room?: RoomStatus
   /**
    * Members that saved a copy of their old data before they replaced it with the leader's,
    * for example after a recovery.
    */
   readonly setAside?: readonly SetAsideStatus[]
-  /** The disks that you can choose from in `spec.recover`. */
+  /**
+   * Describes the data on each voter's disk, so that you can choose one of them in
+   * `spec.recover`.
+   */
   readonly recovery?: RecoveryStatus
   /** The progress of continuous backups. */
   readonly backup?: BackupStatus

@@ -207,14 +207,14 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       pattern: '^[^\\n\\r]*$',
       default: {},
       description:
-        'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes a ' +
-        'rolling restart, except for `4lw.commands.whitelist`, which members reload while ' +
+        'Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. Changing them causes ' +
+        'a rolling restart, except for `4lw.commands.whitelist`, which members reload while ' +
         "they run. You can't set the keys that the operator manages, such as directories, " +
         'ports, server lines, TLS, authentication providers, the AdminServer and metrics. ' +
-        "Passwords aren't allowed either, so pass them from a Secret through `pod.env`. One " +
-        'change may raise or lower `tickTime`, `initLimit` or `syncLimit` by at most a factor ' +
-        'of four, because members with old and new values have to work together during the ' +
-        'restart.',
+        "Passwords aren't allowed either, so pass them from a Secret through `pod.env`. You " +
+        'can change `tickTime`, `initLimit` or `syncLimit` by at most a factor of four at a ' +
+        'time. This is because members with the old and the new value have to work together ' +
+        'during the rolling restart.',
       rules: [refusedKeysRule(), SCHEMES_RULE, NUMBER_RULE, TIMING_RULE],
       newValueRules: [PASSWORD_RULE],
     },
@@ -231,9 +231,10 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       pattern: '^([a-zA-Z0-9]([-a-zA-Z0-9_.]*[a-zA-Z0-9])?)?$',
       description:
         'Labels for every object that the operator creates for this ensemble, including its ' +
-        'pods, PVCs and Secrets. A change restarts the members one at a time. The keys that the ' +
-        'operator sets itself are ignored: `app.kubernetes.io/name`, `instance` and ' +
-        '`managed-by`, and all keys under `zkcluster.dev/`.',
+        "pods, PVCs and Secrets. A change restarts the members one at a time. You can't " +
+        'override the labels that the operator sets itself, so these keys are ignored: ' +
+        '`app.kubernetes.io/name`, `instance` and `managed-by`, and all keys under ' +
+        '`zkcluster.dev/`.',
     },
     storage: STORAGE,
     adoptFrom: ADOPT_FROM,
@@ -363,8 +364,8 @@ const STATUS_MEMBER: ObjectSchema = {
     lag: {
       ...integer(0),
       description:
-        'Number of transactions by which the member is behind the leader. It is only reported ' +
-        'while both are in the same epoch.',
+        'How many transactions the member is behind the leader. This is only reported while ' +
+        'the member and the leader are in the same epoch.',
     },
     version: {
       kind: 'string',
@@ -418,8 +419,8 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     initialized: {
       kind: 'boolean',
       description:
-        'Whether the ensemble has been created. From then on, a member with an empty disk ' +
-        'must copy the data from the others before it can vote.',
+        'Whether the ensemble has been created. Once this is true, a member with an empty ' +
+        'disk must copy the data from the others before it can vote.',
     },
     voters: { ...COUNT, description: "Number of voters in the ensemble's current configuration." },
     readyVoters: { ...COUNT, description: 'Number of voters that are ready.' },

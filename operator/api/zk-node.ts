@@ -71,8 +71,8 @@ export const ZK_NODE: Resource = {
         maxItems: 64,
         items: ACL_ENTRY,
         description:
-          "The ACL of the znode at `path`. It isn't inherited, so clients set the ACLs of the " +
-          'znodes that they create below it.',
+          "The ACL of the znode at `path`. Child znodes don't inherit this ACL, so clients " +
+          'have to set an ACL on each znode that they create.',
       },
       quota: QUOTA,
       whenDeleted: {

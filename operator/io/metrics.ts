@@ -5,16 +5,18 @@ import type { ZkClusterStatus } from '../api/types.ts'
 
 /** Names and help texts. Tests compare the docs and dashboards with them. */
 export const OPERATOR_METRICS = {
-  zkcluster_operator_reconciles_total: 'Reconciliations, by result.',
+  zkcluster_operator_reconciles_total: 'Number of reconciliations, by result.',
   zkcluster_operator_reconcile_seconds: 'Duration of a reconciliation.',
-  zkcluster_operator_steps_total: 'Steps that the operator chose, by kind.',
+  zkcluster_operator_steps_total:
+    'Number of steps that the operator has decided to take, by kind of step.',
   zkcluster_operator_queue_depth: 'Number of clusters waiting to be reconciled.',
   zkcluster_operator_leading: '1 on the active replica of the operator.',
   zkcluster_operator_last_reconcile_timestamp_seconds:
     'Time of the last reconciliation of a cluster.',
   zkcluster_condition: '1 if a condition of a cluster is True, else 0.',
-  zkcluster_observers_ready: 'Ready observers of a pool.',
-  zkcluster_observers_minimum: 'Minimum number of observers of a pool: minReplicas, or replicas.',
+  zkcluster_observers_ready: 'Number of ready observers in a pool.',
+  zkcluster_observers_minimum:
+    'Minimum number of observers in a pool. This is minReplicas with autoscaling, and replicas otherwise.',
 } as const
 
 /** One pool of observers. */

@@ -87,8 +87,9 @@ export const MIGRATE_FROM: Field = {
       description:
         'Obstacles from `status.migration.obstacles` that should no longer block the ' +
         'migration, because you have resolved them or accept the risk. For example, ' +
-        '`MemberDown:2` confirms that the old member with ID 2 is gone for good. `MemberDown` ' +
-        'without an ID only applies while either one old member or all of them are down.',
+        '`MemberDown:2` confirms that the old member with ID 2 is gone for good. If you ' +
+        'write `MemberDown` without an ID, it only takes effect while exactly one old ' +
+        'member is down, or while all of them are.',
     },
   },
 }

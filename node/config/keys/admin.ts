@@ -21,27 +21,30 @@ class AdminAddressKeys {
 }
 
 export class AdminKeys {
-  /** Enable the AdminServer, which serves commands over HTTP. */
+  /** Whether to run the AdminServer, which serves commands over HTTP. */
   // Apache only checks for the word false.
   enabled: Key<boolean> = property('admin.enableServer', booleanValue(true, true))
   address: AdminAddressKeys = new AdminAddressKeys()
   /** URL path of the commands. */
   commandUrl: Key<string> = property('admin.commandURL', text('/commands'))
-  /** Close idle connections after this time, unless they are waiting for a response. */
+  /**
+   * How long a connection may be idle before the AdminServer closes it. A connection that is
+   * waiting for a response stays open.
+   */
   idleTimeoutMs: Key<number> = property('admin.idleTimeout', integerValue(30000, 'ms', { min: 1 }))
-  /** Accept HTTP and HTTPS on the same port. */
+  /** Whether the AdminServer accepts HTTP and HTTPS on the same port. */
   portUnification: Key<boolean> = property('admin.portUnification', booleanValue(false))
-  /** Accept only HTTPS. */
+  /** Whether the AdminServer accepts only HTTPS. */
   forceHttps: Key<boolean> = property('admin.forceHttps', booleanValue(false))
-  /** Require a certificate from HTTPS clients. */
+  /** Whether HTTPS clients must present a certificate. */
   needClientAuth: Key<boolean> = property('admin.needClientAuth', booleanValue(false))
-  /** Enable the `snapshot` command. */
+  /** Whether the `snapshot` command is available. */
   snapshotEnabled: Key<boolean> = property('admin.snapshot.enabled', booleanValue(true))
-  /** Enable the `restore` command. */
+  /** Whether the `restore` command is available. */
   restoreEnabled: Key<boolean> = property('admin.restore.enabled', booleanValue(true))
   /**
-   * Minimum time between two `restore` commands. Two `snapshot` commands must be a thousandth of
-   * this time apart.
+   * Minimum time between two `restore` commands. For `snapshot` commands, the minimum is this time
+   * divided by 1,000.
    */
   rateLimiterIntervalMs: Key<number> = property(
     'admin.rateLimiterIntervalInMS',
@@ -51,24 +54,27 @@ export class AdminKeys {
 
 /** Pages and WebSockets on the AdminServer's port (docs/operate/dashboard.md). */
 export class DashboardKeys {
-  /** Serve the dashboard, its WebSockets and the REST API on the AdminServer's port. */
+  /**
+   * Whether the member serves the dashboard, its WebSockets and the REST API on the AdminServer's
+   * port.
+   */
   isEnabled: Key<boolean> = property('dashboard.enabled', booleanValue(false))
-  /** Let the dashboard and the REST API change znodes, subject to ACLs. */
+  /** Whether the dashboard and the REST API can change znodes. ACLs still apply. */
   isWritable: Key<boolean> = property('dashboard.writable', booleanValue(false))
   /**
    * Directory with the files `username` and `password`, which protect the dashboard with a login.
    */
   credentials: Key<string | undefined> = property('dashboard.credentials', optional('path'))
   /**
-   * Serve the dashboard on this port instead of the AdminServer's. Requires
+   * A separate port for the dashboard, which is used instead of the AdminServer's port. This needs
    * `dashboard.credentials`.
    */
   port: Key<number | undefined> = property('dashboard.port', optionalInteger('', PORTS))
   /** Additional host names under which browsers may open the dashboard. */
   hostNames: Key<readonly string[]> = property('dashboard.hosts', list())
   /**
-   * URLs of the other members' AdminServers, such as `2=http://host:port`. Needed if their ports
-   * differ from this member's.
+   * URLs of the other members' AdminServers, such as `2=http://host:port`. You need this key if
+   * their AdminServers use a different port than this member's.
    */
   memberUrls: Key<readonly string[]> = property('dashboard.members', list())
   /**
@@ -77,7 +83,8 @@ export class DashboardKeys {
    */
   linkUrls: Key<readonly string[]> = property('dashboard.links', list())
   /**
-   * Allow WebSocket compression (permessage-deflate), which helps on slow networks but costs CPU.
+   * Whether WebSockets may use compression (permessage-deflate). Compression helps on slow networks
+   * but costs CPU.
    */
   isCompressed: Key<boolean> = property('dashboard.compression', booleanValue(false))
 }
@@ -95,20 +102,24 @@ class MetricsAddressKeys {
 }
 
 export class MetricsKeys {
-  /** `PrometheusMetricsProvider` serves `/metrics`. The other providers have no effect. */
+  /**
+   * The metrics provider. With `PrometheusMetricsProvider`, the member serves `/metrics`. The other
+   * providers have no effect.
+   */
   provider: Key<string> = zooCfg(
     'metricsProvider.className',
     choice(DEFAULT_PROVIDER, [DEFAULT_PROVIDER, NULL_PROVIDER, PROMETHEUS_PROVIDER]),
   )
   address: MetricsAddressKeys = new MetricsAddressKeys()
   /**
-   * HTTPS port of the Prometheus endpoint, as in Apache's master branch, or -1 for none. If you set
-   * it, plain HTTP is only served if you also set `httpPort`, which may be the same port.
+   * HTTPS port of the Prometheus endpoint, or -1 for none. Setting it turns off plain HTTP, unless
+   * you also set `httpPort`. Both keys may name the same port. This key comes from Apache's master
+   * branch.
    */
   httpsPort: Key<number> = zooCfg(
     'metricsProvider.httpsPort',
     integerValue(-1, '', { ...PORTS, min: -1 }),
   )
-  /** Include metrics of the process and of Node.js. */
+  /** Whether `/metrics` includes metrics about the process and Node.js. */
   exportRuntimeInfo: Key<boolean> = zooCfg('metricsProvider.exportJvmInfo', booleanValue(true))
 }

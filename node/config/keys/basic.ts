@@ -36,7 +36,7 @@ export class ClientPortKeys {
   securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORTS))
   /** Address that secureClientPort listens on. */
   secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optional('host'))
-  /** Accepted for compatibility. Both values behave the same. */
+  /** This key is only accepted for compatibility with Apache. Both values behave the same. */
   factory: Key<string> = property(
     'serverCnxnFactory',
     choice(NIO_FACTORY, [NIO_FACTORY, NETTY_FACTORY]),
@@ -46,15 +46,18 @@ export class ClientPortKeys {
 export class ClientKeys {
   /** How many new connections may wait to be accepted. The default of -1 stands for 1024. */
   listenBacklog: Key<number> = zooCfg('clientPortListenBacklog', signedInteger(-1))
-  /** Accept both TLS and plaintext connections on `clientPort`. */
+  /** Whether `clientPort` accepts both TLS and plaintext connections. */
   portUnification: Key<boolean> = property('client.portUnification', booleanValue(false))
-  /** Allow only the super user to connect without TLS. Specific to zkcluster. */
+  /**
+   * Whether clients must use TLS. The super user can still connect without it. Specific to
+   * zkcluster.
+   */
   tlsRequired: Key<boolean> = property('client.tlsRequired', booleanValue(false))
-  /** Enable TCP keep-alive on client connections. */
+  /** Whether client connections use TCP keep-alive. */
   tcpKeepAlive: Key<boolean> = property('clientTcpKeepAlive', booleanValue(false))
   /** Whether the leader accepts client connections. */
   leaderServes: Key<boolean> = property('leaderServes', yesNo('yes'))
-  /** Close a connection that hasn't established a session after this time. */
+  /** How long a new connection may take to establish a session before the member closes it. */
   sessionlessTimeoutMs: Key<number> = property(
     'nio.sessionlessCnxnTimeout',
     integerValue(10000, 'ms', { min: 1 }),
@@ -62,8 +65,8 @@ export class ClientKeys {
   /** The four-letter words to allow, or `*` for all. `srvr` is always allowed. */
   fourLetterWords: Key<readonly string[]> = property('4lw.commands.whitelist', list('srvr'))
   /**
-   * Make `ruok` fail while this member's data conflicts with that of the other members. The reply
-   * is then an explanation instead of `imok`. Specific to zkcluster.
+   * Whether `ruok` fails while this member's data conflicts with the data of the other members. The
+   * reply is then an explanation instead of `imok`. Specific to zkcluster.
    */
   failsRuokInConflict: Key<boolean> = property('ruok.failsInConflict', booleanValue(false))
 }
@@ -73,50 +76,54 @@ export class SessionKeys {
   minTimeoutMs: Key<number> = zooCfg('minSessionTimeout', signedInteger(-1, 'ms'))
   /** Maximum session timeout. The default of -1 stands for 20 ticks. */
   maxTimeoutMs: Key<number> = zooCfg('maxSessionTimeout', signedInteger(-1, 'ms'))
-  /** Create local sessions, which exist on only one member. */
+  /** Whether new sessions are local, which means that they exist on only one member. */
   localEnabled: Key<boolean> = zooCfg('localSessionsEnabled', booleanValue(false))
-  /** Upgrade a local session to a global one when it creates an ephemeral znode. */
+  /** Whether a local session becomes a global session when it creates an ephemeral znode. */
   localUpgradingEnabled: Key<boolean> = zooCfg('localSessionsUpgradingEnabled', booleanValue(false))
   /**
-   * Make sure that a client notices its disconnection before its ephemeral znodes are deleted. With
-   * `false`, locks are released sooner after a member crashes, as in Apache, but a lock can have
-   * two holders during a network partition. Use the same value on all members. Specific to
-   * zkcluster.
+   * Whether the ensemble guarantees that a client learns that it is disconnected before its
+   * ephemeral znodes are deleted. With `false`, locks are released sooner after a member crashes,
+   * as in Apache. However, two clients can then hold the same lock during a network partition. Use
+   * the same value on all members. Specific to zkcluster.
    */
   hasLockGuarantee: Key<boolean> = property('session.lockGuarantee', booleanValue(true))
   /**
-   * Delay watch notifications for a client that owns ephemeral znodes and has missed a ping, until
-   * the member hears from it again. With `false`, notifications can make a broken connection look
-   * healthy, so the client may notice too late that it is disconnected.
+   * Whether the member holds back watch notifications when a client's ping is overdue. This only
+   * affects clients that own ephemeral znodes, and ends with the client's next request or ping.
+   * With `false`, notifications can make a broken connection look healthy, so the client may notice
+   * too late that it is disconnected.
    */
   holdsNotifications: Key<boolean> = property('session.holdNotifications', booleanValue(true))
-  /** List the deleted ephemeral znodes in the transaction that closes their session. */
+  /** Whether the transaction that closes a session lists the ephemeral znodes that it deletes. */
   closeSessionTxn: Key<boolean> = property('closeSessionTxn.enabled', booleanValue(true))
 }
 
 class PauseMonitorKeys {
-  /** Measure pauses of the process and log long ones. */
+  /** Whether the member measures pauses of its process, and logs the long ones. */
   enabled: Key<boolean> = zooCfg('jvm.pause.monitor', booleanValue(false))
   /** How often to check for pauses. */
   intervalMs: Key<number> = zooCfg('jvm.pause.sleep.time.ms', integerValue(500, 'ms', { min: 1 }))
-  /** Log pauses longer than this. */
+  /** The member logs any pause that is longer than this. */
   infoThresholdMs: Key<number> = zooCfg('jvm.pause.info-threshold.ms', integerValue(1000, 'ms'))
-  /** Warn about pauses longer than this. */
+  /** The member logs a warning for any pause that is longer than this. */
   warnThresholdMs: Key<number> = zooCfg('jvm.pause.warn-threshold.ms', integerValue(10000, 'ms'))
 }
 
 export class FeatureKeys {
-  /** Run in standalone mode if there is only one voter. */
+  /** Whether the server runs in standalone mode if there is only one voter. */
   standaloneEnabled: Key<boolean> = zooCfg('standaloneEnabled', booleanValue(true))
-  /** Allow `reconfig` to change the members of a running ensemble. */
+  /** Whether you can use `reconfig` to change the members of a running ensemble. */
   reconfigEnabled: Key<boolean> = zooCfg('reconfigEnabled', booleanValue(false))
-  /** Enable TTL znodes. Server ids must then be 254 or lower. */
+  /** Whether clients can create TTL znodes. If you enable this, server IDs must be 254 or lower. */
   extendedTypes: Key<boolean> = property('extendedTypesEnabled', booleanValue(false))
-  /** Support TTL znodes in the format of ZooKeeper 3.5.3. */
+  /** Whether the member supports TTL znodes in the format of ZooKeeper 3.5.3. */
   emulate353TtlNodes: Key<boolean> = property('emulate353TTLNodes', booleanValue(false))
-  /** Serve reads while there is no quorum. */
+  /** Whether the member serves reads while there is no quorum. */
   readOnlyMode: Key<boolean> = jvm('readonlymode.enabled', booleanValue(false))
-  /** Use only IPv4, both for listening and for resolving the host names of other members. */
+  /**
+   * Whether the member uses only IPv4, both for listening and for resolving the host names of other
+   * members.
+   */
   isIpv4Only: Key<boolean> = jvm('java.net.preferIPv4Stack', booleanValue(false))
   pauseMonitor: PauseMonitorKeys = new PauseMonitorKeys()
 }

@@ -21,7 +21,7 @@ class ContainerKeys {
     'znode.container.maxPerMinute',
     integerValue(10000, '', { min: 1 }),
   )
-  /** Delete a container that never had a child after this time. 0 keeps it forever. */
+  /** How long a container znode that has never had a child is kept. With 0, it is kept forever. */
   maxNeverUsedMs: Key<number> = jvm('znode.container.maxNeverUsedIntervalMs', integerValue(0, 'ms'))
 }
 
@@ -33,18 +33,19 @@ class SessionLimitKeys {
   maxWatches: Key<number> = property('session.maxWatches', integerValue(0))
   /**
    * Maximum number of ephemeral znodes per session, or 0 for no limit. Creating more fails with
-   * QuotaExceeded. The leader's setting applies.
+   * QuotaExceeded. Only the value that is set on the leader counts.
    */
   maxEphemerals: Key<number> = property('session.maxEphemerals', integerValue(0))
   /** Maximum request rate per session, or 0 for no limit. Additional requests wait. */
   maxRequestsPerSecond: Key<number> = property('session.maxRequestsPerSecond', integerValue(0))
   /**
-   * Reject requests above `session.maxRequestsPerSecond` with ThrottledOp instead of delaying them.
+   * Whether requests above `session.maxRequestsPerSecond` fail with ThrottledOp. With `false`, they
+   * are delayed instead.
    */
   refuseAboveRate: Key<boolean> = property('session.refuseAboveRate', booleanValue(false))
   /**
-   * Report exceeded session limits as BadArguments, which clients older than Apache 3.7 also
-   * understand.
+   * Whether a request that exceeds a session limit fails with the error BadArguments. Use it for
+   * clients older than Apache 3.7, which don't know the newer errors.
    */
   oldErrorCodes: Key<boolean> = property('session.oldErrorCodes', booleanValue(false))
 }
@@ -52,7 +53,7 @@ class SessionLimitKeys {
 export class LimitKeys {
   /**
    * How much memory the member may use. With 0, it uses the cgroup limit or the machine's memory,
-   * whichever is smaller. A higher value than that has no effect.
+   * whichever is smaller. You can't use this key to raise the limit above that amount.
    */
   memoryBytes: Key<number> = property('memoryLimitInMb', integerValue(0, 'MB'))
   /**
@@ -61,8 +62,8 @@ export class LimitKeys {
    */
   maxBufferBytes: Key<number> = jvm('jute.maxbuffer', integerValue(1048575, 'bytes', { min: 1 }))
   /**
-   * By how many bytes a record on disk or between servers may exceed `jute.maxbuffer`. Defaults to
-   * the value of `jute.maxbuffer`.
+   * Extra bytes that are allowed on top of `jute.maxbuffer` for records on disk and messages
+   * between servers. Defaults to the value of `jute.maxbuffer`.
    */
   maxBufferExtraBytes: Key<number | undefined> = property(
     'jute.maxbuffer.extrasize',
@@ -75,8 +76,8 @@ export class LimitKeys {
   /** Maximum number of connections per port, or 0 for no limit. */
   maxConnections: Key<number> = property('maxCnxns', integerValue(0))
   /**
-   * Maximum number of requests in progress in the whole ensemble. Each member allows this number
-   * divided by the number of other voters.
+   * Maximum number of requests in progress in the whole ensemble. Each member's share is this
+   * number divided by the number of other voters.
    */
   globalOutstandingLimit: Key<number> = property(
     'globalOutstandingLimit',
@@ -87,7 +88,9 @@ export class LimitKeys {
     'netty.server.outstandingHandshake.limit',
     signedInteger(-1),
   )
-  /** Refuse writes that exceed a quota, instead of only logging them. */
+  /**
+   * Whether members reject writes that exceed a quota. With `false`, they only log these writes.
+   */
   enforceQuota: Key<boolean> = property('enforceQuota', booleanValue(false))
   /**
    * Maximum total size of the replies and notifications that clients haven't read yet. Near this
@@ -96,7 +99,8 @@ export class LimitKeys {
    */
   unreadMaxBytes: Key<number> = property('client.unreadMaxBytes', integerValue(0, 'bytes'))
   /**
-   * Log requests slower than this, with their client, path and slowest stage. 0 disables the log.
+   * The member logs each request that takes longer than this, together with its client, its path
+   * and its slowest stage. Use 0 to turn this off.
    */
   slowRequestMs: Key<number> = property('slowRequestThresholdMs', integerValue(1000, 'ms'))
   perSession: SessionLimitKeys = new SessionLimitKeys()
@@ -106,9 +110,9 @@ export class LimitKeys {
 class RequestThrottleKeys {
   /** Maximum number of requests in progress, or 0 for no limit. Additional requests wait. */
   max: Key<number> = property('request_throttle_max_requests', integerValue(0))
-  /** Drop queued requests that have become stale, instead of executing them. */
+  /** Whether the member drops queued requests that have become stale, instead of executing them. */
   dropStale: Key<boolean> = property('request_throttle_drop_stale', booleanValue(true))
-  /** Treat requests older than their session timeout as stale. */
+  /** Whether a request counts as stale once it has waited for longer than its session's timeout. */
   staleLatencyCheck: Key<boolean> = property('request_stale_latency_check', booleanValue(false))
   /** Requests that wait longer than this fail with ThrottledOp. 0 means no limit. */
   throttledOpWaitMs: Key<number> = property('throttled_op_wait_time', integerValue(0, 'ms'))
@@ -121,7 +125,8 @@ class LargeRequestKeys {
    */
   thresholdBytes: Key<number> = property('largeRequestThreshold', signedInteger(-1, 'bytes'))
   /**
-   * Maximum total size of large requests in progress. A connection that would exceed it is closed.
+   * Maximum total size of large requests in progress. If a request would exceed this limit, the
+   * member closes its connection.
    */
   maxBytes: Key<number> = property(
     'largeRequestMaxBytes',
@@ -149,11 +154,11 @@ class ConnectionThrottleKeys {
   /** How much the probability of dropping a new connection falls at each adjustment. */
   dropDecrease: Key<number> = property('connection_throttle_drop_decrease', fraction(0.002))
   /**
-   * The probability of dropping a new connection only falls while more than this fraction of the
-   * bucket's tokens is available.
+   * How full the token bucket must be, as a fraction, before the member lowers the probability of
+   * dropping a new connection.
    */
   decreaseRatio: Key<number> = property('connection_throttle_decrease_ratio', fraction(0))
-  /** Charge a different number of tokens for global, local and reconnecting sessions. */
+  /** Whether global, local and reconnecting sessions cost different numbers of tokens. */
   weightEnabled: Key<boolean> = property('connection_throttle_weight_enabled', booleanValue(false))
   /** Token cost of a new global session. */
   globalSessionWeight: Key<number> = property(

@@ -28,21 +28,23 @@ export class MembershipKeys {
   weights: Key = zooCfg('weight.N', membershipLine())
   /** Version of the dynamic configuration, in hexadecimal. */
   version: Key = zooCfg('version', membershipLine())
-  /** Role of this member. Its `server.N` line takes precedence. */
+  /** Role of this member. If its `server.N` line gives a different role, that role applies. */
   peerType: Key<MemberRole> = zooCfg('peerType', choice('participant', ['participant', 'observer']))
-  /** Only fast leader election is supported. */
+  /** The election algorithm. Only fast leader election (3) is supported. */
   electionAlg: Key<string> = zooCfg('electionAlg', choice('3', ['3']))
 }
 
 class MultiAddressKeys {
-  /** Allow several addresses in a server line, separated by `|`. */
+  /** Whether a `server.N` line may have several addresses, separated by `|`. */
   enabled: Key<boolean> = both('multiAddress.enabled', booleanValue(false))
   /** How long to wait for a response when probing one of a member's addresses. */
   reachabilityCheckTimeoutMs: Key<number> = both(
     'multiAddress.reachabilityCheckTimeoutMs',
     integerValue(1000, 'ms', { min: 1 }),
   )
-  /** Switch to another of a member's addresses when the current one stops responding. */
+  /**
+   * Whether this member tries a peer's other addresses when the current address stops responding.
+   */
   reachabilityCheckEnabled: Key<boolean> = both(
     'multiAddress.reachabilityCheckEnabled',
     booleanValue(true),
@@ -57,9 +59,9 @@ class ElectionKeys {
     'cnxTimeout',
     integerValue(5000, 'ms', { raiseTo: 1000 }),
   )
-  /** Timeout for the first message on an election connection. -1 uses syncLimit. */
+  /** Timeout for the first message on an election connection. With -1, `syncLimit` applies. */
   handshakeTimeoutMs: Key<number> = property('quorumCnxnTimeoutMs', signedInteger(-1, 'ms'))
-  /** Enable TCP keep-alive on election connections. */
+  /** Whether election connections use TCP keep-alive. */
   tcpKeepAlive: Key<boolean> = property('tcpKeepAlive', booleanValue(false))
   /** Number of attempts to bind the election port, one per second. 0 means no limit. */
   portBindRetries: Key<number> = property('electionPortBindRetry', integerValue(3))
@@ -69,8 +71,8 @@ class ElectionKeys {
     integerValue(200, 'ms', { min: 1 }),
   )
   /**
-   * Maximum time to wait for votes before sending them again. Apache's default of 60000 makes
-   * members slower to rejoin after a network failure.
+   * Maximum time that a member waits for votes before it sends its own vote again. Apache's default
+   * of 60000 makes members slower to rejoin after a network failure.
    */
   maxNotificationIntervalMs: Key<number> = property(
     'fastleader.maxNotificationInterval',
@@ -86,14 +88,15 @@ class LeaderKeys {
    */
   timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
   /**
-   * Let a leader with a slow network, or whose process keeps pausing, hand over to a faster voter.
-   * This has no effect while a voter runs Apache or a release before 0.5. Specific to zkcluster.
+   * Whether the leader hands over to a faster voter when its own network is slow or its process
+   * keeps pausing. This has no effect while a voter runs Apache or a release before 0.5. Specific
+   * to zkcluster.
    */
   autoHandOver: Key<boolean> = both('leader.autoHandOver', booleanValue(true))
   /**
-   * How long a newly elected leader waits for a quorum of followers before it gives up, if other
-   * voters are still looking for a leader. With -1, it waits one or two ticks at first, and longer
-   * after each failed attempt.
+   * How long a newly elected leader waits for a quorum of followers before it gives up. This limit
+   * only applies while other voters are still looking for a leader. With -1, it waits one or two
+   * ticks at first, and longer after each failed attempt.
    */
   maxTimeToWaitForEpochMs: Key<number> = property(
     'leader.maxTimeToWaitForEpoch',
@@ -116,29 +119,34 @@ class LeaderKeys {
     integerValue(100, '', { min: 1 }),
   )
   /**
-   * Save CPU time under light load by sending each write immediately to only as many followers as
-   * the quorum needs. The other followers get the write a few milliseconds later. With `false`, all
-   * followers get each write immediately. Specific to zkcluster.
+   * Whether the leader saves CPU time under light load by delaying writes to some followers. The
+   * followers that it needs for a quorum get each write immediately, and the others get it a few
+   * milliseconds later. With `false`, all followers get each write immediately. Specific to
+   * zkcluster.
    */
   sparesFollowers: Key<boolean> = property('leader.sparesFollowers', booleanValue(true))
   /**
-   * Measure `ack_latency` for one in this many transactions, or never with 0. Followers whose
-   * writes are delayed by `leader.sparesFollowers` aren't measured.
+   * How often the leader measures the metric `ack_latency`. For example, 1000 means once in 1,000
+   * transactions, and 0 means never. Followers whose writes are delayed by `leader.sparesFollowers`
+   * aren't measured.
    */
   ackTimedEvery: Key<number> = property('leader.ackLoggingFrequency', integerValue(1000))
-  /** Always synchronise members with a full snapshot. This is only meant for tests. */
+  /**
+   * Whether the leader always synchronises members with a full snapshot. This is only meant for
+   * tests.
+   */
   forceSnapshotSync: Key<boolean> = property('forceSnapshotSync', booleanValue(false))
 }
 
 class ObserverKeys {
   /**
-   * Let this observer stay in the ensemble even though the dynamic configuration doesn't list it.
+   * Whether this observer stays in the ensemble even if the dynamic configuration doesn't list it.
    * Specific to zkcluster.
    */
   isPinned: Key<boolean> = property('observer.pinned', booleanValue(false))
   /**
-   * Maximum random delay before an observer tries to connect again, after all observer masters have
-   * failed.
+   * Maximum random delay before an observer tries again when it couldn't connect to any observer
+   * master (a follower that accepts observers).
    */
   reconnectDelayMs: Key<number> = property('observer.reconnectDelayMs', integerValue(0, 'ms'))
   /** Maximum random delay before an observer looks for the leader again. */
@@ -161,7 +169,7 @@ export class QuorumKeys {
    * How long a follower or observer tries to connect to the leader. With 0, `initLimit` applies.
    */
   connectLimitTicks: Key<number> = zooCfg('connectToLearnerMasterLimit', integerValue(0, 'ticks'))
-  /** Listen on all local addresses for quorum and election connections. */
+  /** Whether the member listens on all local addresses for quorum and election connections. */
   listenOnAllIps: Key<boolean> = zooCfg('quorumListenOnAllIPs', booleanValue(false))
   /** File that holds the server, group and weight lines instead of zoo.cfg. */
   dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optional('path'))
@@ -174,9 +182,9 @@ export class QuorumKeys {
   election: ElectionKeys = new ElectionKeys()
   leader: LeaderKeys = new LeaderKeys()
   /**
-   * Compress the data that the leader sends to a zkcluster member that is catching up. `auto`
-   * always compresses snapshots, but only compresses transactions on links slower than about 200
-   * Mbit/s. Specific to zkcluster.
+   * When the leader compresses the data that it sends to a zkcluster member that is catching up.
+   * `auto` always compresses snapshots, but only compresses transactions on links slower than about
+   * 200 Mbit/s. Specific to zkcluster.
    */
   compression: Key<'auto' | 'always' | 'never'> = property(
     'quorum.compression',
@@ -196,28 +204,34 @@ export class QuorumKeys {
 }
 
 export class QuorumTlsKeys {
-  /** Use TLS between members. */
+  /** Whether members use TLS to connect to each other. */
   enabled: Key<boolean> = zooCfg('sslQuorum', booleanValue(false))
-  /** Accept both TLS and plaintext on the quorum and election ports. */
+  /** Whether the quorum and election ports accept both TLS and plaintext. */
   portUnification: Key<boolean> = zooCfg('portUnification', booleanValue(false))
 }
 
 export class QuorumSaslKeys {
-  /** Enable SASL authentication between members. */
+  /** Whether members can authenticate each other with SASL. */
   enabled: Key<boolean> = zooCfg('quorum.auth.enableSasl', booleanValue(false))
-  /** Reject members that don't authenticate. This needs `quorum.auth.learnerRequireSasl`. */
+  /**
+   * Whether this member rejects other members that don't authenticate. This needs
+   * `quorum.auth.learnerRequireSasl`.
+   */
   serverRequired: Key<boolean> = zooCfg('quorum.auth.serverRequireSasl', booleanValue(false))
-  /** Log in when connecting to other members. This needs `quorum.auth.enableSasl`. */
+  /**
+   * Whether this member logs in when it connects to other members. This needs
+   * `quorum.auth.enableSasl`.
+   */
   learnerRequired: Key<boolean> = zooCfg('quorum.auth.learnerRequireSasl', booleanValue(false))
   /**
-   * Kerberos principal of the other members. `_HOST` is replaced by each member's host name from
-   * its server line.
+   * Kerberos principal of the other members. `_HOST` is replaced by the host name in that member's
+   * `server.N` line.
    */
   servicePrincipal: Key<string> = zooCfg(
     'quorum.auth.kerberos.servicePrincipal',
     text('zkquorum/localhost'),
   )
-  /** Use canonical host names from reverse DNS in the members' Kerberos principals. */
+  /** Whether the members' Kerberos principals use canonical host names from reverse DNS. */
   canonicalizesHosts: Key<boolean> = property('kerberos.canonicalizeHostNames', booleanValue(false))
 }
 

@@ -53,7 +53,7 @@ export const DIGEST_NAMES: Readonly<Record<string, DigestAlgorithm>> = {
 }
 
 class DigestKeys {
-  /** Enable the `digest` scheme. */
+  /** Whether clients can use the `digest` authentication scheme. */
   enabled: Key<boolean> = property('DigestAuthenticationProvider.enabled', booleanValue(true))
   /** Digest of the super user's password, written as `super:<digest>`. */
   superDigest: Key<Secret | undefined> = property(
@@ -94,16 +94,20 @@ class ClientSaslKeys {
   section: Key<string> = property('sasl.serverconfig', text('Server'))
   /** JAAS file with SASL users or a Kerberos keytab. Without it, SASL is off. */
   path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
-  /** Let clients continue without an identity if their SASL authentication fails. */
+  /** Whether a client whose SASL authentication fails may continue as an anonymous client. */
   allowFailedClients: Key<boolean> = property('allowSaslFailedClients', booleanValue(false))
-  /** Reject clients that don't authenticate with SASL. */
+  /** Whether the member rejects clients that don't authenticate with SASL. */
   isRequired: Key<boolean> = property('sessionRequireClientSASLAuth', booleanValue(false))
   /**
-   * Restrict `/`, `/zookeeper` and `/zookeeper/quota` to these SASL users. This only applies to a
-   * new ensemble, in which no znode has been created yet. Specific to zkcluster.
+   * The SASL users to which the ACLs of `/`, `/zookeeper` and `/zookeeper/quota` are restricted.
+   * This only applies to a new ensemble, in which no znode has been created yet. Specific to
+   * zkcluster.
    */
   rootUsers: Key<readonly string[]> = property('sasl.rootUsers', list())
-  /** Close the connections of a user that is removed from the JAAS file. Specific to zkcluster. */
+  /**
+   * Whether the member closes a user's connections when you remove that user from the JAAS file.
+   * Specific to zkcluster.
+   */
   closesRemovedUsers: Key<boolean> = property('sasl.closeRemovedUsers', booleanValue(false))
 }
 
@@ -115,16 +119,22 @@ class KerberosKeys {
   configPath: Key<string | undefined> = jvm('java.security.krb5.conf', optional('path'))
   /** Rules that map Kerberos principals to user names. */
   ruleText: Key<string> = property('security.auth_to_local', text('DEFAULT'))
-  /** Remove `/host` from the ids of Kerberos principals. */
+  /** Whether `/host` is removed from a Kerberos principal to form the user's ID in ACLs. */
   removesHost: Key<boolean> = property('kerberos.removeHostFromPrincipal', booleanValue(false))
-  /** Remove `@REALM` from the ids of Kerberos principals. */
+  /** Whether `@REALM` is removed from a Kerberos principal to form the user's ID in ACLs. */
   removesRealm: Key<boolean> = property('kerberos.removeRealmFromPrincipal', booleanValue(false))
 }
 
 class EnforceKeys {
-  /** Reject clients that don't authenticate with one of the schemes in `enforce.auth.schemes`. */
+  /**
+   * Whether the member rejects clients that don't authenticate with one of the schemes in
+   * `enforce.auth.schemes`.
+   */
   enabled: Key<boolean> = property('enforce.auth.enabled', booleanValue(false))
-  /** Schemes that satisfy `enforce.auth.enabled`. `super` matches any super user. */
+  /**
+   * The authentication schemes that a client may use when `enforce.auth.enabled` is set. The scheme
+   * `super` stands for any super user.
+   */
   schemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
 }
 
@@ -142,15 +152,19 @@ export class AuthKeys {
    */
   ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
   /**
-   * Make the AdminServer take the client's address from `X-Forwarded-For` when it checks `ip` ACLs.
+   * Whether the AdminServer takes the client's address from `X-Forwarded-For` when it checks `ip`
+   * ACLs.
    */
   ipUsesForwardedFor: Key<boolean> = property(
     'IPAuthenticationProvider.usexforwardedfor',
     booleanValue(false),
   )
-  /** Skip all ACL checks. */
+  /** Whether the member skips all ACL checks. */
   skipAcl: Key<boolean> = property('skipACL', yesNo('no'))
-  /** Check ACLs on the member that receives a write, before it forwards the write to the leader. */
+  /**
+   * Whether the member that receives a write checks the ACL itself, before it forwards the write to
+   * the leader.
+   */
   eagerAclCheck: Key<boolean> = property('enableEagerACLCheck', booleanValue(false))
   /**
    * If you explicitly set this key to `true`, members reject SASL logins with a password
@@ -161,11 +175,11 @@ export class AuthKeys {
 }
 
 export class AuditKeys {
-  /** Write an audit log. */
+  /** Whether the member writes an audit log. */
   enabled: Key<boolean> = property('audit.enable', booleanValue(false))
   /**
-   * Write the audit log to this file instead of the member's log. It is rotated at 10 MB, and ten
-   * files are kept. Specific to zkcluster.
+   * File for the audit log. By default, audit entries go to the member's normal log. The file is
+   * rotated at 10 MB, and ten files are kept. Specific to zkcluster.
    */
   path: Key<string | undefined> = property('audit.file', optional('path'))
 }
@@ -205,22 +219,25 @@ export class TlsKeys {
   enabledProtocols: Key<readonly string[]> = property('enabledProtocols', list())
   /** The cipher suites to allow. You can use either their Java or their OpenSSL names. */
   cipherSuites: Key<readonly string[]> = property('ciphersuites', list())
-  /** Accept SHA-1 signatures and RSA keys as short as 1024 bits. Specific to zkcluster. */
+  /**
+   * Whether certificates may have SHA-1 signatures, or RSA keys as short as 1024 bits. Specific to
+   * zkcluster.
+   */
   allowWeakCertificates: Key<boolean> = property('allowWeakCertificates', booleanValue(false))
   /**
-   * Check that the server's certificate contains its host name. Between members, this check is off
-   * unless you set this key explicitly or set `fips-mode=false`.
+   * Whether to check that a server's certificate contains the server's host name. Between members,
+   * this check is off unless you set this key explicitly or set `fips-mode=false`.
    */
   hostnameVerification: Key<boolean> = property('hostnameVerification', booleanValue(true))
   /**
-   * Check that the certificate of the connecting side contains its host name. This needs
-   * `hostnameVerification`.
+   * Whether the member checks the host name in the certificate of a peer that connects to it. This
+   * needs `hostnameVerification`.
    */
   clientHostnameVerification: Key<boolean> = property(
     'clientHostnameVerification',
     booleanValue(false),
   )
-  /** Allow reverse DNS lookups when verifying host names. */
+  /** Whether host name verification may use reverse DNS lookups. */
   allowReverseDnsLookup: Key<boolean> = property('allowReverseDnsLookup', booleanValue(false))
   /** How long to wait for the first byte on a port that accepts both TLS and plaintext. */
   handshakeDetectionTimeoutMs: Key<number> = property(
@@ -246,9 +263,9 @@ const TLS_KEYS = new TlsKeys()
 export class MetricsTlsKeys {
   keyStore: StoreKeys = TLS_KEYS.keyStore
   trustStore: StoreKeys = TLS_KEYS.trustStore
-  /** Require a client certificate from Prometheus. */
+  /** Whether Prometheus must present a client certificate. */
   needsCertificate: Key<boolean> = property('need.client.auth', booleanValue(true))
-  /** Ask Prometheus for a client certificate, without requiring one. */
+  /** Whether the member asks Prometheus for an optional client certificate. */
   wantsCertificate: Key<boolean> = property('want.client.auth', booleanValue(true))
   enabledProtocols: Key<readonly string[]> = TLS_KEYS.enabledProtocols
   cipherSuites: Key<readonly string[]> = TLS_KEYS.cipherSuites
@@ -256,8 +273,13 @@ export class MetricsTlsKeys {
 }
 
 export class CertReloadKeys {
-  /** Reload the client port's key and trust stores when their files change. */
+  /**
+   * Whether the member reloads the key store and trust store for clients when their files change.
+   */
   client: Key<boolean> = property('client.certReload', booleanValue(true))
-  /** Reload the quorum's key and trust stores when their files change. */
+  /**
+   * Whether the member reloads the key store and trust store for TLS between members when their
+   * files change.
+   */
   quorum: Key<boolean> = zooCfg('sslQuorumReloadCertFiles', booleanValue(true))
 }

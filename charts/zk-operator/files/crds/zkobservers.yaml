@@ -169,9 +169,9 @@ spec:
                         - Preferred
                         - Required
                         - "Off"
-                      description: Whether the voters must run on different nodes. For an observer pool, it applies to the
-                        observers of that pool. In YAML, write `"Off"` in quotes, because it would
-                        otherwise be read as false.
+                      description: Whether the voters must run on different nodes. In an observer pool, this field keeps
+                        the pool's observers apart instead. In YAML, write `"Off"` in quotes,
+                        because it would otherwise be read as false.
                       default: Preferred
                     separateZones:
                       type: boolean
@@ -550,8 +550,8 @@ spec:
                 load:
                   type: string
                   maxLength: 1024
-                  description: The current load, as `kubectl get` shows it. With autoscaling, the target follows after
-                    a slash, as in `85%/60%`.
+                  description: The current load, as `kubectl get` shows it. With autoscaling, it also shows the
+                    target, so `85%/60%` means a load of 85% and a target of 60%.
                 autoscaling:
                   type: object
                   required:
