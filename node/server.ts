@@ -96,8 +96,9 @@ export interface ServerPorts {
 
 const POLL_MS = 1
 /**
- * How often a member checks on the connections that it is shedding. This is longer than `POLL_MS`,
- * because the member is still serving, and each check visits all those connections.
+ * How often a member checks on the connections that it is closing to move load to other members.
+ * This is longer than `POLL_MS`, because the member is still serving, and each check visits all
+ * those connections.
  */
 const SHED_POLL_MS = 10
 
@@ -198,7 +199,8 @@ export class Server {
       handOver: () => {
         const { ensemble } = this
         if (ensemble === undefined) return false
-        // Without a successor, an election would only elect this member again.
+        // Hand over only if a voter with free disk space can take over. Otherwise the election that
+        // follows would just choose this member again.
         const { learners, ...rest } = ensemble.describe()
         const successors = successorsOf({
           ...rest,
@@ -296,8 +298,9 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // Don't wait for open requests if this member is blocking writes. That happens when its
-      // hand-over is stuck, or when the others have just elected it.
+      // Don't wait for open requests if this member is the leader but accepts no writes, because it
+      // is holding up the whole ensemble. That happens when its hand-over is stuck, or when the
+      // others have just elected it.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
@@ -375,7 +378,8 @@ export class Server {
       onError: () => metrics.snapshot_error_count.value++,
       onRoll: () => this.#log?.roll(),
       untilLogged: async () => {
-        // The tree may already contain transactions that the log has not received yet.
+        // Wait for the transaction log, because the tree may already contain transactions that
+        // haven't been written to it yet.
         if (this.ensemble === undefined) await this.#log?.written()
         else await this.ensemble.logged(this.pipeline.database.lastZxid)
       },
@@ -461,8 +465,8 @@ export class Server {
         this.#roleTasks.begin(role)
         this.snapshots.resume()
         recordLostAcls(this.pipeline, this.snapshots)
-        // Snapshots start only now, so that a disk that doesn't belong to the ensemble stays
-        // untouched.
+        // Don't start snapshots until the role is established. If the disk turns out to belong to
+        // another ensemble, it must stay untouched.
         this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())
         // Look for set-aside data at once, because an administrator who chose the wrong history
@@ -571,7 +575,10 @@ export class Server {
   }
 }
 
-/** One write of the log counts as a flush of Apache's sync processor. */
+/**
+ * Records one write to the transaction log in the metrics that Apache uses for a flush of its sync
+ * processor.
+ */
 function countWrite(metrics: Metrics, durationMs: number, waitedMs: number, entries: number): void {
   metrics.fsynctime.observe(durationMs)
   metrics.sync_processor_queue_and_flush_time_ms.observe(waitedMs)

@@ -10,14 +10,14 @@ import { meanOf } from './samples.ts'
 export type Reports = ReadonlyMap<PeerId, DelayReport>
 
 /**
- * CPU delays below this are ignored. A busy member's timers are late too, and a leader is always
- * busier than its followers. Any other member would be just as busy once it leads, so only delays
- * that ordinary load doesn't cause are counted.
+ * CPU delays below this are ignored. Ordinary load also makes a member's timers late, and a leader
+ * is always busier than its followers. Any other member would be just as busy once it leads, so
+ * only delays that ordinary load doesn't cause are counted.
  */
 const CPU_COUNTS_FROM_MS = 300
 /**
- * Jitter below this is ignored. One retransmission takes 200 ms, so a link that loses a tenth of
- * its packets exceeds it.
+ * Jitter below this is ignored. A link that loses a tenth of its packets has more jitter than this,
+ * because each retransmission takes 200 ms.
  */
 const JITTER_COUNTS_FROM_MS = 50
 /**
@@ -29,13 +29,19 @@ const GAIN_LEAST_MS = 20
 export interface Link {
   /** The round trip when nothing is lost and neither process waits. */
   readonly distanceMs: number
-  /** What lost or queued packets add to the mean round trip; 0 if that is within the noise. */
+  /**
+   * The time that lost or queued packets add to the mean round trip. It is 0 if that time is too
+   * small to matter.
+   */
   readonly jitterMs: number
   /** Neither member hears the other. */
   readonly isSilent: boolean
 }
 
-/** How long the member's process makes a packet wait; 0 unless that is more than load explains. */
+/**
+ * Returns how long a packet waits for the member's process to get to it. Returns 0 if ordinary load
+ * explains the delay.
+ */
 export function cpuDelayMs(reports: Reports, id: PeerId): number {
   const cpuMs = reports.get(id)?.cpuMs ?? 0
   return cpuMs >= CPU_COUNTS_FROM_MS ? cpuMs : 0
@@ -67,8 +73,9 @@ export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | unde
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
   if (sides.length === 0) return undefined
   const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
-  // Subtract the time that packets wait for the two processes, which is about as long as their
-  // timers are late. We double it because these means are rough.
+  // Subtract the time that packets wait for the processes at both ends. That wait is about as long
+  // as the delay of the processes' timers. We subtract twice that delay, because it is only a rough
+  // average.
   const waitedMs = 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
   const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs
   return {

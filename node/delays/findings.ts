@@ -39,8 +39,9 @@ interface MeasuredLink {
 }
 
 /**
- * Returns the links that can be judged. It leaves out silent members, which are already shown as
- * down. It also leaves out members that are short of CPU, because all their links look slow.
+ * Returns the links whose measurements say something about the network. Links to silent members are
+ * left out, because those members are already shown as down. So are links to members that are short
+ * of CPU, because all their links look slow.
  */
 function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
   const running = ids.filter(id => cpuDelayMs(reports, id) === 0)

@@ -1,13 +1,13 @@
 /**
- * Distinguishes lasting conditions from brief ones. Each condition has a credit of time, which
- * grows while the condition holds and shrinks while it doesn't. So a short recovery doesn't reset
- * the credit to zero.
+ * Distinguishes lasting conditions from brief ones. Each condition has a time counter, its credit,
+ * which grows while the condition is true and shrinks while it is false. So a problem that goes
+ * away for a moment doesn't have to start again from zero.
  */
 import { WINDOW_MS } from './link-meter.ts'
 
 /**
- * How long a condition must hold to count as lasting. That is two averaging windows, because a
- * single pause affects the means for only one window.
+ * How long a condition must hold to count as lasting. A single pause distorts the averages for one
+ * averaging window. Requiring two windows keeps such a pause from counting.
  */
 const LASTS_FROM_MS = 2 * WINDOW_MS
 /** A condition that has ended is forgotten after this time at the latest. */
@@ -38,7 +38,10 @@ export class Lasting<T> {
     return confirmed.map(({ value }) => value)
   }
 
-  /** Advances the time of all conditions. `holding` has those that hold at this moment. */
+  /**
+   * Updates the credit of every condition for the time that has passed. `holding` contains the
+   * conditions that are true at this moment.
+   */
   update(holding: ReadonlyMap<string, T>, nowMs: number): void {
     const elapsedMs = nowMs - this.#updatedAtMs
     const tracked = new Map<string, Tracked<T>>()

@@ -25,8 +25,8 @@ export class LinkMeter {
   }
 
   /**
-   * Records the answer to a ping. Earlier pings without an answer were lost with a replaced
-   * connection, and count as answered now.
+   * Records the answer to a ping. If earlier pings are still unanswered, they were lost when the
+   * connection was replaced. They are treated as if their answers had arrived now.
    */
   answered(sequence: number, nowMs: number): void {
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
@@ -37,8 +37,9 @@ export class LinkMeter {
   }
 
   /**
-   * Takes the shortest recent round trip as the distance. The distance doesn't grow during heavy
-   * traffic, because a queue that never empties would look like a longer distance.
+   * Sets the link's distance, its latency without any queueing, to the shortest recent round trip.
+   * During heavy traffic the distance is never raised, because a queue that never empties would be
+   * mistaken for a longer distance.
    */
   updateDistance(hasHeavyTraffic: boolean): void {
     const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))
@@ -49,7 +50,8 @@ export class LinkMeter {
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
     if (!Number.isFinite(this.#leastMs)) return undefined
     const recent = this.#roundTrips.since(nowMs - WINDOW_MS)
-    // A ping that is still on its way will take at least as long as it has so far.
+    // Take unanswered pings into account too. Their round trip is at least as long as the time
+    // since they were sent.
     const answeredMs = meanOf(recent)
     const late = this.#unanswered.map(each => nowMs - each.sentAtMs).filter(ms => ms > answeredMs)
     return {

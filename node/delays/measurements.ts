@@ -18,8 +18,8 @@ const REPORT_KEPT_MS = 30_000
 /** A missing election connection is opened again after this many pings. */
 const REOPEN_EVERY = 5
 /**
- * Traffic at this rate or above can saturate a slow link. On a link that loses enough packets to be
- * reported, TCP doesn't reach this rate.
+ * Traffic at this rate or above can saturate a slow link. Packet loss isn't mistaken for heavy
+ * traffic, because TCP can't reach this rate on a link that loses enough packets to be reported.
  */
 const HEAVY_BYTES_PER_SECOND = 250_000
 /** Larger than any ensemble. */
@@ -27,13 +27,16 @@ const PEERS_MAX = 1024
 
 /** What the measurements need of the network between members. */
 export interface DelayNetwork {
-  /** Sends a frame on the election connection, unless that is missing or full. */
+  /**
+   * Sends a frame on the election connection. The frame is dropped if there is no connection, or if
+   * its send buffer is full.
+   */
   tell(to: PeerId, content: Uint8Array): void
   /** Opens the election connection if there is none. A failure isn't logged. */
   keepOpen(to: PeerId): void
   /**
-   * Sets whether the quorum port accepts test connections, and closes them at once, while this
-   * member doesn't lead.
+   * Turns the answering of port checks on or off. While it is on and this member isn't the leader,
+   * the quorum port accepts connections and closes them at once.
    */
   answerChecks(isOn: boolean): void
   /** Tries to connect to a member's quorum port. `done` is never called synchronously. */
@@ -42,7 +45,7 @@ export interface DelayNetwork {
   takeMovedBytes(): number
 }
 
-/** This member's place in the ensemble at one moment. */
+/** This member's role in the ensemble, and its current view of the leader and the voters. */
 export interface Place {
   readonly voters: readonly PeerId[]
   /** The leader's id. Undefined unless this member serves. */
@@ -60,7 +63,10 @@ export class Measurements {
   readonly #me: PeerId
   readonly #network: DelayNetwork
   readonly #peers = new Map<PeerId, Peer>()
-  /** Members that have shown on their present connection that they read delay frames. */
+  /**
+   * Members that are known to understand delay frames, the messages that carry these measurements.
+   * A member must show this again on each new connection.
+   */
   readonly #readers = new Set<PeerId>()
   /** Members that run Apache or an earlier version. */
   readonly #unable = new Set<PeerId>()
@@ -98,7 +104,7 @@ export class Measurements {
     return reports
   }
 
-  /** Records whether a member reads delay frames, which its notification shows. */
+  /** Records whether a member understands delay frames. Its election notification tells us that. */
   onVote(from: PeerId, readsFrames: boolean): void {
     const [into, outOf] = readsFrames
       ? [this.#readers, this.#unable]
@@ -116,8 +122,8 @@ export class Measurements {
   }
 
   /**
-   * Forgets the measurements of a member. A closed port is remembered, because a firewall outlasts
-   * a restart.
+   * Forgets the measurements of a member. If its quorum port was unreachable, we keep that result,
+   * because a firewall would still block the port after the member restarts.
    */
   onPeerDown(id: PeerId): void {
     this.#readers.delete(id)

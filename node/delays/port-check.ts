@@ -25,7 +25,10 @@ export class PortCheck {
     })
   }
 
-  /** Records that the port is open. Called while the port's owner is this member's leader. */
+  /**
+   * Records that the port is open, without a test. Called while this member follows the port's
+   * owner, which proves that the port can be reached.
+   */
   confirm(): void {
     this.#failures = 0
   }

@@ -14,8 +14,8 @@ import {
 export type Addresses = readonly HostPort[]
 
 /**
- * The most addresses that a peer may name. No real member has more, and each one costs a connection
- * attempt.
+ * The maximum number of addresses that a peer may send in its first message. No real member has
+ * more, and each address costs a connection attempt.
  */
 const NAMED_MAX = 8
 

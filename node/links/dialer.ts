@@ -38,7 +38,7 @@ export interface DialRequest<Socket> {
 
 /**
  * An address that doesn't answer is tried again at this interval. We don't rely on the kernel's
- * retries, because it waits longer after each one.
+ * retries, because the kernel waits longer and longer between them.
  */
 const RETRY_MS = 500
 /** Long enough for an answer from a nearby machine, and short compared with an election. */
@@ -69,8 +69,9 @@ function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
 
 /**
  * Returns how long to wait for the fallback IP addresses of a name once its first one has failed.
- * They get longer if one is of the same family (IPv4 or IPv6) as the first. A name server may have
- * given the member these addresses in another order, so it may be listening there.
+ * The wait is longer if a fallback is of the same family (IPv4 or IPv6) as the first address. DNS
+ * may have given the member its addresses in another order, so the member may really be listening
+ * at that fallback.
  */
 function fallbackLimitMs(
   [first = '', ...others]: readonly string[],
@@ -101,8 +102,8 @@ class DialAttempt<Socket> {
   constructor(options: DialerOptions, request: DialRequest<Socket>) {
     this.#options = options
     this.#request = request
-    // The likelier addresses get a head start, because an outdated address may now belong to
-    // another member.
+    // Try the addresses that are most likely to be current a little earlier than the others,
+    // because an outdated address may now belong to another member.
     this.#routes = request.candidates.flatMap((addresses, i) =>
       addresses.map(address => {
         return { address, startAfterMs: i * NEARBY_MS, ips: undefined, hasFailed: false }

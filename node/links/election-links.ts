@@ -1,8 +1,8 @@
 /**
  * Election connections (quorum.md "Election connections"). Each pair of members has one connection.
- * The member with the larger id opens it. The other member connects only to ask the first one to do
- * so. If messages queue up for a peer, only the newest is sent. A new connection starts with the
- * current vote, since the peer may have missed it.
+ * The member with the larger id opens it. The member with the smaller id only connects briefly, to
+ * ask the other one to connect back. If messages queue up for a peer, only the newest is sent. A
+ * new connection starts with the current vote, since the peer may have missed it.
  *
  * After a network failure, a connection may stay open without passing data, because the operating
  * system retransmits after ever longer pauses, of up to two minutes. So after several messages
@@ -63,9 +63,9 @@ class PeerLink {
   /** The newest message that couldn't be written yet, because `socket` was full. */
   waiting: Uint8Array | undefined = undefined
   /**
-   * How many messages were sent since this connection last received data, and when the second of
-   * them was sent. The first one isn't timed, because it is often the last message of an earlier
-   * election, which needed no answer.
+   * The number of messages sent since this connection last received data, and the time at which the
+   * second of them was sent. The silence isn't measured from the first message, because that is
+   * often the last message of an earlier election, which needed no answer.
    */
   unanswered = 0
   unansweredSinceMs = 0
@@ -77,8 +77,8 @@ interface Attempt {
 }
 
 /**
- * A connection is replaced after this time without an answer. The time is longer than any round
- * trip, and an unnecessary replacement loses no vote.
+ * A connection is replaced after this time without an answer. It is longer than any round trip. If
+ * a working connection is replaced by mistake, no vote is lost.
  */
 const SILENT_MS = 900
 /** A warning is logged once a peer has been unreachable for this long. */
@@ -90,8 +90,8 @@ const UNREACHED_MS = 3000
 const UNANSWERED_MAX = 3
 const KEEP_ALIVE_MS = 10_000
 /**
- * An id that no member uses. It is below every listed id, and far from those that Apache gives to
- * observers without one.
+ * An id that no member uses. It is below every id in a configuration, and far from the temporary
+ * ids that Apache gives to observers that have no id of their own.
  */
 const UNUSED_ID = -1_000_000
 
@@ -195,8 +195,8 @@ export class ElectionLinks {
   /**
    * Asks the members on the hosts that `isAsked` selects to connect to this member, unless they
    * have already done so. Their connection proves that they could reach this member if it became
-   * their leader. A member connects back only to a smaller id, so the request claims a small id
-   * that is not in use.
+   * their leader. A member connects back only if the caller has a smaller id than its own. So the
+   * request is sent under a small id that no member uses.
    */
   askToCall(isAsked: (host: string) => boolean): void {
     const asId = this.#listed(0) === undefined ? 0 : UNUSED_ID
@@ -243,9 +243,9 @@ export class ElectionLinks {
   }
 
   /**
-   * Connects to a member. `named`, the addresses that the member has just sent, are tried first,
-   * and then its listed addresses. `named` is not remembered for later attempts, because any client
-   * could have sent it.
+   * Connects to a member. It first tries `named`, the addresses that the member has just sent us,
+   * and then the addresses in the configuration. `named` is not kept for later attempts, because
+   * any client could have sent those addresses.
    */
   #open(id: PeerId, named: Addresses = [], how?: 'quietly'): void {
     const listed = [this.#listed(id) ?? [], this.#listed(id, this.#lastSeen()) ?? []]
@@ -263,23 +263,26 @@ export class ElectionLinks {
       transport: this.#options.transport,
       onConnected: socket => {
         peer.attempt = undefined
-        // Drop this connection if the peer has connected to us meanwhile, because our request would
-        // make it replace that connection.
+        // Drop this connection if the peer has connected to us meanwhile. If we used it to ask the
+        // peer to connect back, the peer would replace the connection that it has just opened.
         if (peer.connections !== connections) this.#end(this.#track(socket))
         else this.#opened(id, peer, candidates, socket)
       },
       onFailed: error => {
         peer.attempt = undefined
         if (how !== 'quietly') this.#warnUnreachable(id, peer, candidates, error)
-        // Report the peer as down only if it has no connection. If this attempt was meant to
-        // replace one, that one may still work.
+        // Report the peer as down only if it has no connection. The failed attempt may have been
+        // meant to replace an older connection that still works.
         if (peer.socket === undefined) this.#events?.onPeerDown(id)
       },
     })
     peer.attempt = { candidates, giveUp }
   }
 
-  /** Warns only after a while, because other members may start a little later. */
+  /**
+   * Logs a warning that a member is unreachable, but only after a while, because that member may
+   * simply be starting a little later than this one.
+   */
   #warnUnreachable(
     id: PeerId,
     peer: PeerLink,
@@ -311,8 +314,8 @@ export class ElectionLinks {
     const host = candidates.at(-1)?.[0]?.host ?? ''
     socket.authenticateTo(host, () => {
       end()
-      // The member with the larger id opens the permanent connection. If that is the peer, our
-      // connection was only a request for it, and can end.
+      // The member with the larger id opens the permanent connection. If the peer has the larger
+      // id, we connected only to ask it to connect back, so we can close our connection now.
       if (id > this.#options.me) this.#end(socket)
       else this.#establish(id, socket)
     })
@@ -326,8 +329,8 @@ export class ElectionLinks {
   }
 
   /**
-   * Ends a connection, with a time limit. The limit is needed because a suspended peer never closes
-   * its side, and would tie up one socket for each vote.
+   * Ends a connection, with a time limit. A suspended peer never closes its side, so without the
+   * limit we would leak one socket for each vote that we try to send to it.
    */
   #end(socket: Connection): void {
     socket.end()
@@ -362,7 +365,8 @@ export class ElectionLinks {
       socket.destroy()
       return
     }
-    // One limit for the whole initial message, however many parts it arrives in.
+    // The time limit applies to the whole initial message. It doesn't restart when a part of the
+    // message arrives.
     const limit = this.#destroyLater(this.#track(socket))
     const received = new Writer()
     socket.read(chunk => {

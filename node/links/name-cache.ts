@@ -7,9 +7,9 @@ import type { Timers } from '../../lib/base/ports.ts'
 import type { Failure, Lookup } from './ports.ts'
 
 /**
- * How long to wait for DNS before an earlier answer is used, if there is one. It must be short: for
- * a member with several addresses, the whole connection attempt has one second, and the name server
- * may be on the failed network.
+ * How long to wait for DNS before an earlier answer is used, if there is one. The wait must be
+ * short, because connecting to a member with several addresses may take only one second in total.
+ * If one of the member's networks has failed, the name server may be unreachable too.
  */
 const LOOKUP_WAIT_MS = 300
 
@@ -17,7 +17,10 @@ type Done = Parameters<Lookup>[1]
 
 interface PendingLookup {
   readonly waiting: Done[]
-  /** The earlier answer, once the lookup has taken too long. */
+  /**
+   * The cached addresses that are used instead of the lookup's result. They are set once the lookup
+   * has taken too long.
+   */
   substitute: readonly string[] | undefined
 }
 

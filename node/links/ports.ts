@@ -13,12 +13,15 @@ export interface Failure {
 /** Finds the IP addresses of a host name. A failure is never reported synchronously. */
 export type Lookup = (name: string, done: (found: readonly string[] | Failure) => void) => void
 
-/** One IP address of a member. TLS and Kerberos also need the `host` that it was listed as. */
+/**
+ * One IP address of a member. `host` is the name under which the configuration lists it, which TLS
+ * and Kerberos need.
+ */
 export interface Target extends HostPort {
   readonly ip: string
 }
 
-/** The steps of opening one connection. None is reported synchronously. */
+/** Callbacks for the steps of opening one connection. They are always called asynchronously. */
 export interface ConnectEvents<Socket> {
   /** The TCP connection exists. Handshakes, such as that of TLS, follow. */
   onAccepted(): void
@@ -35,12 +38,17 @@ export type Transport<Socket> = (target: Target, events: ConnectEvents<Socket>) 
 /** An open connection on the election port. An error closes it. */
 export interface Connection {
   readonly remoteAddress: string
-  /** True if the system accepts no more data until it calls the listener of `onDrain`. */
+  /** True if the send buffer is full. It stays full until the listener of `onDrain` is called. */
   readonly isFull: boolean
   write(bytes: Uint8Array): void
-  /** Sets the reader. Received data waits until there is one. */
+  /**
+   * Sets the callback for received data. Data that arrives while there is no callback is buffered.
+   */
   read(onData: (chunk: Uint8Array) => void): void
-  /** Removes the reader. The next reader gets `rest` first. */
+  /**
+   * Removes the callback that `read` has set. `rest` is data that the caller hasn't consumed, and
+   * is passed to the next callback first.
+   */
   stopReading(rest: Uint8Array): void
   /**
    * Authenticates with SASL as the side that connected to `host`. If that fails, the connection

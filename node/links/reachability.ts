@@ -61,9 +61,10 @@ interface WatchedSocket {
 }
 
 /**
- * Calls `onGone`, possibly more than once, if a connection has been silent for `silentMs` and its
- * address does not respond, but another one of `addresses` does. If the member doesn't respond at
- * any address, `onGone` isn't called, and the caller's own timeouts apply.
+ * Watches a connection, and probes its address once it has been silent for `silentMs`. If that
+ * address doesn't respond but another one of `addresses` does, `onGone` is called, possibly more
+ * than once. If the member doesn't respond at any address, `onGone` isn't called, and the caller's
+ * own timeouts apply.
  */
 export function watchAddress(
   options: ProbeOptions & { readonly silentMs: number },

@@ -26,8 +26,8 @@ export class AdminOperations {
   }
 
   /**
-   * Makes this member's data the chosen history, as an administrator has decided. Resolves to
-   * undefined once the recovery is durable, or to the reason why it isn't possible.
+   * Carries out an administrator's decision that the ensemble continues with this member's data.
+   * Resolves to undefined once the recovery is durable, or to the reason why it isn't possible.
    */
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     const { clock, freshId } = this.#options
@@ -54,8 +54,9 @@ export class AdminOperations {
   }
 
   /**
-   * Replaces the database with another one, which becomes the newest state. Rejects if other
-   * voters would have to agree. The member serves again a moment later.
+   * Replaces the database with another one, which becomes the newest state. Rejects if this member
+   * isn't a quorum by itself. After a restore, the member needs a moment before it serves clients
+   * again.
    */
   async restore(database: Database): Promise<void> {
     const refusal = this.restoreRefusal()

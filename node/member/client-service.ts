@@ -22,17 +22,20 @@ const READ_ONLY_GRACE_MS = 2000
  * How long clients wait for an election. A successful election takes about a fifth of this time.
  */
 const ELECTION_WAIT_MS = 1000
-/** Clients wait this long for the next role, including hand-over, elections and synchronisation. */
+/**
+ * How long clients are kept waiting while the member changes roles. The time covers the hand-over,
+ * the elections and the synchronisation.
+ */
 const ROLE_WAIT_MS = 4000
 /**
- * After the leader is lost, new connections are held for this long, or twice as long if another
- * leader has been elected by then. That is safe because clients allow a second or more for a
- * connection attempt.
+ * After the leader is lost, new client connections are kept waiting for this long. The wait is
+ * doubled if another leader has been elected by its end. Clients don't time out meanwhile, because
+ * they allow a second or more for a connection attempt.
  */
 const CONNECT_WAIT_MS = 500
 /**
- * Clients wait this long for a new lease. After a pause of the process, the renewal may arrive
- * immediately.
+ * How many ticks clients are kept waiting for a new lease. The wait is worthwhile because, if the
+ * lease ended while the process was paused, its renewal may arrive immediately.
  */
 const LEASE_WAIT_TICKS = 0.25
 /**
@@ -59,7 +62,10 @@ type State =
   | 'lingering'
   | 'suspended'
 
-/** What the member waits for. `leaseEnd` and `readOnly` do not keep clients waiting. */
+/**
+ * The kinds of timers that the member runs. Clients are kept waiting during all of them except
+ * `leaseEnd` and `readOnly`.
+ */
 type Wait = 'election' | 'role' | 'connect' | 'lease' | 'leaseEnd' | 'readOnly'
 
 export class ClientService {
@@ -145,8 +151,8 @@ export class ClientService {
   }
 
   /**
-   * Handles a change of the lease. A learner gets its lease before it serves, and must not use it
-   * until then.
+   * Handles a change of the lease. A learner gets its lease before its role is established, so a
+   * lease alone must not make it serve clients.
    */
   onLeaseChange(): void {
     const { endMs, isGranted, serviceEndMs } = this.#leases
@@ -170,8 +176,8 @@ export class ClientService {
 
   /**
    * Whether this member has just lost a leader that it was in contact with. That is false for a
-   * member that is starting, stopping or cut off, and for a leader that has lost its followers.
-   * Those send new clients on to other members at once.
+   * member that is starting, stopping or cut off, and for a leader that has lost its followers. In
+   * those cases the member turns new clients away at once, so that they try another member.
    */
   get #expectsQuickElection(): boolean {
     const { isServing, role } = this.#pipeline
@@ -258,10 +264,11 @@ export class ClientService {
     this.#wait('readOnly', Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
       const { role, phase, lastLogged, question, hasHole } = this.#peer.describe()
       if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
-      // If a part of the transaction log is missing, the member's tree may be empty, or far older
-      // than what clients have seen.
+      // Don't serve reads if a part of the transaction log is missing. The member's tree may then
+      // be empty, or far older than what clients have seen.
       if (hasHole) return
-      // Don't serve reads during a conflict, because the ensemble has a different tree.
+      // Don't serve reads while this member's data conflicts with the ensemble's, because clients
+      // would see a different tree here than on the other members.
       if (question !== undefined && question.kind !== 'data is lost') return
       if (this.#state === 'lingering') {
         this.#awaitReadOnly()
@@ -280,7 +287,7 @@ export class ClientService {
     })
   }
 
-  /** Starts a wait. If it is already running, its end doesn't move. */
+  /** Starts the timer `name`. If that timer is already running, it keeps its original deadline. */
   #wait(name: Wait, ms: number, onEnd: () => void): void {
     if (this.#alarms.has(name)) return
     const alarm = this.#timers.after(ms, () => {

@@ -1,4 +1,4 @@
-/** What the configuration in force means for a member's clients. */
+/** Applies the parts of the ensemble's current configuration that affect a member's clients. */
 import type { Clock } from '../../lib/base/ports.ts'
 import { type Membership, printMembership, votersOf } from '../../lib/wire/config-string.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -14,7 +14,8 @@ export function showConfig({ tree }: Database, membership: Membership, clock: Cl
 }
 
 /**
- * Applies a configuration. Clients can then see it, and its voters share `globalOutstandingLimit`.
+ * Applies a configuration: it becomes visible in `/zookeeper/config`, and `globalOutstandingLimit`
+ * is divided according to its number of voters.
  */
 export function useConfig(pipeline: Pipeline, membership: Membership, isObserver: boolean): void {
   const { config, database, ports } = pipeline

@@ -1,7 +1,7 @@
 /**
- * Acts on what the members have measured (decision 20): it logs lasting findings, hands over the
- * leadership when another voter is clearly faster, tells which voters are poor successors, and
- * moves the clients away from a learner that is slow.
+ * Acts on the delays that the members have measured (decision 20). It logs lasting problems, and
+ * hands over the leadership when another voter is clearly faster. It also reports which voters
+ * would be slow leaders, and makes a slow learner send its clients to other members.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
@@ -25,12 +25,13 @@ const YIELDED_MS = 3_600_000
  */
 const RETRY_MS = 2000
 /**
- * The extra time for a successor, in round trips: its answers cross the slow link several times.
+ * How many round trips of extra time a successor gets during a hand-over. It needs them because the
+ * hand-over's messages cross the slow link several times.
  */
 const SUCCESSOR_ROUND_TRIPS = 3
 const SUCCESSOR_WAIT_MOST_MS = 10_000
 
-/** The longest pause of a process, as a multiple of the mean delay of its timers. */
+/** We estimate the longest pause of a process as this multiple of the mean delay of its timers. */
 const PAUSES_IN_WRITE = 4
 
 interface DelayWatchOptions {
@@ -46,7 +47,10 @@ interface DelayWatchOptions {
    * Begins a hand-over. `extraWaitMs` is added to the time that the successor has for its answers.
    */
   readonly handOver: (to: PeerId, extraWaitMs: number) => void
-  /** Disconnects this share of the clients that may be moved. */
+  /**
+   * Disconnects `percentage` percent of the clients that may be moved, so that they reconnect to
+   * other members.
+   */
   readonly moveClients: (percentage: number) => void
 }
 
@@ -97,8 +101,8 @@ export class DelayWatch {
 
   /**
    * Stops accepting test connections on the quorum port. The member needs that port if it becomes
-   * the leader, and Apache's learners must not reach a port that only accepts connections to close
-   * them.
+   * the leader. Also, an Apache learner that is trying to join must not have its connection
+   * accepted and then closed as if it were a test.
    */
   onRoleChange(): void {
     this.#options.network.answerChecks(false)
@@ -122,7 +126,10 @@ export class DelayWatch {
     return Math.max(0, nowMs - this.#dueMs) + PAUSES_IN_WRITE * cpuMs
   }
 
-  /** The voters under which writes would be clearly slower than under another successor. */
+  /**
+   * The voters that would be poor choices for the next leader, because writes would be clearly
+   * slower under them than under another candidate.
+   */
   get poorSuccessors(): readonly PeerId[] {
     const others = [...this.delays.writeMs].filter(([id]) => id !== this.#options.me)
     const bestMs = Math.min(...others.map(([, ms]) => ms))
@@ -205,8 +212,8 @@ export class DelayWatch {
   }
 
   /**
-   * Whether an automatic hand-over is allowed. It isn't while a voter runs Apache or an earlier
-   * version, because those measure nothing.
+   * Whether an automatic hand-over is allowed. It is not allowed while any voter runs Apache or an
+   * earlier zkcluster version, because such voters don't measure their delays.
    */
   #mayHandOver(member: PeerDescription): boolean {
     if (!this.#options.mayHandOver || member.phase !== 'established') return false

@@ -37,8 +37,9 @@ export class DiskDiffs {
   readonly #timers: Timers
   readonly #feeds = new Map<LinkId, OpenFeed>()
   /**
-   * The zxid after which the transaction log is damaged or has a gap. A learner whose history ends
-   * at or before this zxid would run into the same problem.
+   * The zxid after which the transaction log is damaged or has a gap. The log can't be used to
+   * catch up a learner whose history ends at or before this zxid, because the read would fail at
+   * the same place.
    */
   #brokenAfter: Zxid = NO_ZXID
 

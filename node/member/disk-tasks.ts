@@ -1,7 +1,8 @@
 /**
- * Carries out the disk operations that consensus asks for, in order (node/zab/effects.ts). These
- * are appends to the transaction log, steps that must become durable one after the other, and
- * settling, which brings disk and memory into agreement between two roles.
+ * Carries out the disk operations that consensus asks for, in order (node/zab/effects.ts). There
+ * are three kinds: appends to the transaction log, sequences of steps that must become durable one
+ * after the other, and settling. Settling happens between two roles, and makes the tree in memory
+ * agree with the disk.
  */
 import { InvariantError, invariant, unreachable } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -83,11 +84,11 @@ export interface Ack {
   readonly isRun: boolean
 }
 
-/** Entries of a synchronisation that are appended in one turn. */
+/** How many entries of a synchronisation are appended in one turn of the event loop. */
 const APPEND_SLICE_COUNT = 2000
 /**
- * A tree smaller than this is never released to make room for an incoming snapshot. If the snapshot
- * didn't arrive, the tree would have to be reloaded from disk.
+ * A tree smaller than this stays in memory while a snapshot is being received. Freeing it isn't
+ * worth the risk of having to reload it from disk if the transfer fails.
  */
 const SMALL_TREE_BYTES: number = 8 << 20
 
@@ -126,10 +127,10 @@ export class DiskTasks {
   #isBusy = false
   #waitingBytes = 0
   #whenDurable: (() => void) | undefined = undefined
-  /** Snapshots that wait for the log to become durable. */
+  /** Snapshots that can't be completed until the transaction log is durable up to their zxid. */
   #awaited: Awaited[] = []
   readonly #records: DiskRecords
-  /** The last known commit, which is recorded once it is durable. */
+  /** The last known commit. It is written to disk once its transaction is durable in the log. */
   #toRemember: readonly [Zxid, Lineage | undefined] | undefined = undefined
   /**
    * True if the log couldn't be truncated. Later requests from consensus rely on a history that
@@ -186,9 +187,9 @@ export class DiskTasks {
   }
 
   /**
-   * Starts writing the appended entries at the end of a turn. If all of them are committed already,
-   * the write can be delayed. Other members have made them durable, so no client waits for this
-   * member's write.
+   * Starts writing the appended entries. It is called at the end of each turn of the event loop. If
+   * all of them are committed already, the write can be delayed. Other members have made them
+   * durable, so no client waits for this member's write.
    */
   flush(): void {
     const isCommitted = this.#lastAppended <= this.#database.lastZxid
@@ -219,8 +220,9 @@ export class DiskTasks {
   }
 
   /**
-   * Gives up the tree, because `incoming` needs its memory. If that snapshot is never installed,
-   * the tree is read from disk again when the role ends.
+   * Frees the current tree, because the snapshot that is being received into `incoming` needs the
+   * memory. If that snapshot is never installed, the tree is read from disk again when the role
+   * ends.
    */
   releaseTreeFor(incoming: Database): void {
     this.staged = incoming
@@ -236,7 +238,8 @@ export class DiskTasks {
   }
 
   /**
-   * Records the last known commit once it is durable. Nothing waits for that record to be written.
+   * Records on disk that `committed` is the last known commit, once that transaction is durable in
+   * the log. This happens in the background.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     this.#toRemember = [committed, lineage]
@@ -253,7 +256,7 @@ export class DiskTasks {
   settle(generation: number, reload: boolean): void {
     this.diffs.clear()
     this.#enqueue(async () => {
-      // The log stays open, so that the next role continues its file.
+      // Don't close the transaction log, so that the next role can keep appending to the same file.
       await this.#allDurable()
       await this.#endSnapshots()
       this.#toRemember = undefined
@@ -281,8 +284,9 @@ export class DiskTasks {
 
   /**
    * Replaces everything on disk with another history. The caller must end the role in the same
-   * turn, because the new history is loaded when the role is settled. The epoch files are written
-   * first, because the history on disk must never be in a later epoch than they are.
+   * turn, because the new history is loaded during the clean-up between two roles (`settle`). The
+   * epoch files are written first, because the history on disk must never have a later epoch than
+   * those files record.
    */
   replace(database: Database): Promise<void> {
     const epoch = epochOf(database.lastZxid)
@@ -340,8 +344,8 @@ export class DiskTasks {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // Flush here. Appends are normally flushed at the end of a turn, but an append within a task
-    // doesn't happen in a turn.
+    // Flush explicitly. Appends are normally flushed at the end of the turn that made them, but a
+    // disk task runs outside those turns, so nothing else would flush this append.
     if (this.#isBusy) log.flush()
   }
 

@@ -47,7 +47,7 @@ export class EffectRunner {
   readonly #options: EffectOptions
   readonly #events: EffectEvents
   readonly #alarms = new Map<AlarmName, Alarm>()
-  /** Whether a transaction was committed in this turn. */
+  /** Whether a transaction was committed in the current turn of the event loop. */
   #hasCommitted = false
   #configWritten: Promise<void> = Promise.resolve()
   #isExact = true
@@ -72,9 +72,10 @@ export class EffectRunner {
   }
 
   /**
-   * Sends the output of a turn. Proposals leave before the leader writes its own log, so that all
-   * disks work at the same time. Commits are sent before the replies of this turn, so a client that
-   * has its reply and then reads from another member usually finds the write there.
+   * Sends the packets that this turn of the event loop has produced. Proposals are sent before the
+   * leader writes its own log, so that all disks work at the same time. Commits are sent before the
+   * replies to clients. So if a client gets its reply and then reads from another member, it
+   * usually sees its write there.
    */
   flush(): void {
     this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)

@@ -21,8 +21,8 @@ export interface EnsembleParts {
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
   /**
-   * Passes an input to consensus. If the effects of a step are being executed, consensus handles
-   * the input after that step, and otherwise at once.
+   * Passes an input to consensus. Normally consensus handles it at once. If the effects of an
+   * earlier input are still being executed, the new input waits until they are done.
    */
   readonly input: (input: Input) => void
   /** Called when the role, the configuration or a connection to another member changes. */

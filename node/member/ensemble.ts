@@ -40,7 +40,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly state: DurableState
   readonly committed: Membership
   readonly lastSeen: Membership
-  /** A random number for the identity of a recovered ensemble. */
+  /** Returns a random number, from which the ensemble's new id is made in a recovery. */
   readonly freshId: () => bigint
   readonly metrics: Metrics
   /** Called when a disk operation has failed, after which the member must stop. */
@@ -48,7 +48,10 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly treeLimits?: TreeLimitStore
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
-  /** Called when this member is slow, to send this share of its clients to the other members. */
+  /**
+   * Called when this member is slow. It disconnects `percentage` percent of the clients, so that
+   * they reconnect to other members.
+   */
   readonly moveClients: (percentage: number) => void
   /** Called when it is this member's turn to write the snapshot that it has asked for. */
   readonly onSnapshotTurn: () => void
@@ -77,7 +80,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    */
   onChange: () => void = () => undefined
 
-  /** The initial state isn't retained, because it holds up to 64 MB of transactions. */
+  /**
+   * `state` is deliberately not stored in a field, because that would keep up to 64 MB of
+   * transactions in memory.
+   */
   constructor({ state, ...options }: EnsembleOptions) {
     this.#options = options
     const { committed, lastSeen, zab } = options
@@ -167,7 +173,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#peer.describe()
   }
 
-  /** The reports of this member's disk and of the disks that it has heard of. */
+  /**
+   * Returns this member's disk report, which describes the data that it holds, and the reports that
+   * it has received from other members.
+   */
   disks(): Disks {
     return this.#peer.disks()
   }
@@ -205,9 +214,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Leaves the ensemble because the disk is full. The member can't take a new role until the write
-   * that found no space is durable, because the end of a role waits for the transaction log. That
-   * may take hours, so we disconnect its clients, and they look for another member.
+   * Leaves the ensemble because the disk is full. A role can only end once all writes to the
+   * transaction log are durable, so the member can't take a new role until there is space again.
+   * That may take hours, so we disconnect its clients, and they look for another member.
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
@@ -294,12 +303,14 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
 
   state(): EnsembleState {
     const { id, committedConfig, lastSeenConfig, learners } = this.#peer.describe()
-    // A synchronised observer may become a voter: it has everything that a voter needs.
+    // Count synchronised observers too, because they have all the data that they need to become
+    // voters.
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      // A queued reconfig counts as seen. Executing an effect can release waiting requests, and
-      // consensus gets their proposals only after the current step.
+      // Treat a reconfig that is still in the input queue as the last seen configuration. Consensus
+      // may not know of it yet: executing an effect can release waiting requests, and their
+      // proposals reach consensus only after the current step.
       lastSeen: this.#inputs.config ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
@@ -312,8 +323,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   // ----------------------------------------------------------------------- from the disk
 
   /**
-   * Reports durable entries. All acks of a batch leave in one write, together with the packets that
-   * consensus adds.
+   * Reports that entries have become durable, and sends their acks. All acks of a batch go out in
+   * one socket write, together with any packets that consensus sends in response.
    */
   durable(upTo: Zxid, acks: readonly Ack[], isQuick: boolean): void {
     this.#pipeline.turn(() => {
@@ -382,8 +393,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Makes sure that queued writes reach consensus. Within a turn they wait for that turn's `flush`,
-   * so that consensus takes them all in one step.
+   * Makes sure that queued client writes are passed to consensus. During a turn they are left for
+   * that turn's `flush`, so that consensus handles them all in one step.
    */
   #takeWithTurn(): void {
     if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)

@@ -8,8 +8,8 @@ import type { Ensemble } from './ensemble.ts'
 /** How long a stopping leader waits until another member leads. */
 const SUCCESSOR_MAX_MS = 3000
 /**
- * The limit for the whole hand-over. Together with draining the clients, it fits into the ten
- * seconds of `docker stop`.
+ * The limit for the whole hand-over. It leaves enough time to drain the clients within the ten
+ * seconds that `docker stop` allows.
  */
 const TOTAL_MAX_MS = 5500
 /**
@@ -29,7 +29,8 @@ export class FinalHandOver {
 
   /** Begins the hand-over. Returns undefined if there is nothing to wait for. */
   static begin(ensemble: Ensemble, log: Log, nowMs: number): FinalHandOver | undefined {
-    // A successor without a quorum would accept clients and writes that it can never commit.
+    // Don't hand over if the other voters aren't a quorum without this member. The successor would
+    // accept clients and writes, but could never commit those writes.
     if (!ensemble.isQuorumWithoutThis) return undefined
     const handOver = new FinalHandOver(ensemble, log, nowMs)
     const hasBegun = ensemble.describe().phase === 'handingOver' || ensemble.handOver(undefined)
@@ -50,8 +51,8 @@ export class FinalHandOver {
     if (role === 'following' || role === 'observing') {
       this.#hadSuccessor = true
       // The other voters learned of the new leader later than this member. Until they follow it,
-      // the new leader's quorum may depend on this member. So wait for them as long again as this
-      // member needed.
+      // the new leader's quorum may depend on this member. To give them time, keep running until
+      // twice the time that this member needed to join the new leader.
       if (isServing) this.#endsAfterMs = Math.min(this.#endsAfterMs, 2 * tookMs)
       return tookMs >= Math.max(this.#leastMs, this.#endsAfterMs)
     }

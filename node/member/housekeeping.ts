@@ -32,9 +32,15 @@ const FULL_AGAIN_MS = 30_000
  * The first pause before a leader without disk space hands over again. The pause doubles each time.
  */
 const HAND_OVER_LEAST_MS = 60_000
-/** If a member still leads this long after it began a hand-over, it has found no successor. */
+/**
+ * A hand-over counts as failed for lack of a successor if the member is still the leader this long
+ * after starting it.
+ */
 const HAND_OVER_GRACE_MS = 3000
-/** A leader keeps its role through a disk stall of this length, even with a short `syncLimit`. */
+/**
+ * A leader keeps its role while its disk stalls for up to this long, even if `syncLimit` is
+ * shorter.
+ */
 const STALL_TOLERATED_MS = 30_000
 /**
  * A shorter limit than STALL_TOLERATED_MS. It applies when the transactions that wait for the disk
@@ -110,14 +116,15 @@ export class Housekeeping {
       log: ports.log,
       reclaimSpace: isPurging ? [() => this.#purge(), () => this.#purgeToNewest()] : [],
       hasOthers: lead.hasOthers,
-      // Defer the decision, because this is called during an append, when consensus must not get
-      // another input.
+      // Defer the decision. This callback runs during an append to the transaction log, and the
+      // decision may send an input to consensus, which isn't allowed at that point.
       onChange: () => ports.timers.soon(() => this.decideOnWrites()),
     })
     this.stall = new StallWatch({
       log: ports.log,
       dir: dirs.logs,
-      // A write that waits for space is reported as a full disk.
+      // Hide a write that is waiting for free space from the stall watch, because it is already
+      // reported as a full disk.
       writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
       thresholdMs: storage.fsyncWarningThresholdMs,
@@ -127,7 +134,10 @@ export class Housekeeping {
     this.setAside = new SetAsideWatch(ports.disk, dirs, pipeline.ports.clock, ports.log)
   }
 
-  /** Why disks keep this member from serving or from writing, for administrators. */
+  /**
+   * Explains to administrators which disk problem keeps this member from serving or from accepting
+   * writes, if any.
+   */
   get diskProblem(): string | undefined {
     const { logs, snapshots } = this.#dirs
     if (this.space.isWaiting) {
@@ -159,8 +169,8 @@ export class Housekeeping {
     const { timers } = this.#ports
     const { tickTimeMs, features, storage } = this.#config
     this.#alarms.push(
-      // `soon` runs after the sockets were read: after a pause of the process, clients may have
-      // sent data already.
+      // Use `soon`, so that the sockets are read before connections are checked. After a pause of
+      // the process, a client may look idle although its data is waiting in the socket.
       timers.every(tickTimeMs, () => {
         const close = (): void => closeIdle(this.#pipeline)
         if (timers.nextRound === undefined) timers.soon(close)
@@ -193,7 +203,8 @@ export class Housekeeping {
   #checkMemory(): void {
     this.memory.check()
     this.#snapshots.checkSize()
-    // A snapshot may have kept the last turn from compacting.
+    // Compact the tree now if that is due, because compaction may have been skipped while a
+    // snapshot was being written.
     this.#pipeline.compactIfDue()
   }
 
@@ -238,11 +249,12 @@ export class Housekeeping {
   /**
    * Decides whether writes are accepted. A leader or standalone server refuses them while its log
    * has no disk space. Learners do not refuse: the leader may have space. A leader without space
-   * first hands over the leadership, and refuses writes if the leadership comes back. Also call
-   * this method when a role begins, because a new leader's disk may be just as full.
+   * first tries to hand over the leadership, and refuses writes if it ends up as the leader again.
+   * Also call this method when a role begins, because a new leader's disk may be just as full.
    *
-   * A leader also refuses writes while no quorum has space. Otherwise it would fill those disks to
-   * the last byte, and then no member could serve reads.
+   * A leader also refuses writes while the voters that still have disk space are too few for a
+   * quorum. Otherwise it would fill the other voters' disks completely, and then no member could
+   * serve reads.
    */
   decideOnWrites(): void {
     const { limits, role, ports } = this.#pipeline

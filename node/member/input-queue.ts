@@ -1,7 +1,7 @@
 /**
  * The inputs that consensus has not taken yet. Under load most of them are proposals and forwarded
- * requests. Consecutive ones become one input, because the overhead of a step is larger than the
- * cost of one more write in it.
+ * requests. Consecutive inputs of these kinds are merged into one, because handling an extra write
+ * in the same consensus step is cheaper than running another step.
  */
 import { Ring } from '../../lib/base/ring.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'

@@ -1,7 +1,8 @@
 /**
  * The lease under which this member serves clients, and those that it grants to its learners
- * (docs/internals/sessions.md). Consensus has no clock, so this part reads the packets between the
- * members and adds notes to them (quorum.md "Leases").
+ * (docs/internals/sessions.md). Leases need a clock, and the consensus code has none. So this
+ * module inspects the packets between the members, and attaches the lease information to them as
+ * extra fields, called notes (quorum.md "Leases").
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { epochOf, type PeerId } from '../../lib/wire/ids.ts'
@@ -47,8 +48,9 @@ interface Grantor {
   pingedAtMs: number
   epoch: number
   /**
-   * Whether the grantor understands notices, which are PINGs that a learner sends unasked. Apache
-   * and version 0.2 would mistake a notice for the answer to a ping.
+   * Whether the leader or observer master understands notices, which are PING packets that a
+   * learner sends on its own initiative. Apache and version 0.2 would mistake a notice for the
+   * answer to a ping.
    */
   readsNotices: boolean
   /** True if a configuration has come into force since the last ping. */
@@ -102,7 +104,10 @@ export class Leases {
     return this.#grantor !== undefined && this.#endMs !== FOR_EVER
   }
 
-  /** Whether the lease should have been renewed by now. Another leader may exist. */
+  /**
+   * Whether the lease should have been renewed by now, but wasn't. In that case, another leader may
+   * already have been elected.
+   */
   get isOverdue(): boolean {
     const { nowMs, zab } = this.#options
     return this.#endMs - nowMs() < this.#leaseMs - RENEWAL_TICKS * zab.tickTimeMs
@@ -120,7 +125,10 @@ export class Leases {
     return this.#grantor !== undefined && nowMs() - this.#grantor.pingedAtMs > zab.tickTimeMs
   }
 
-  /** Handles a change of role. A lease outlives its role, but ends when the next role starts. */
+  /**
+   * Handles a change of role. The lease stays valid when the role in which it was granted ends, and
+   * is given up when the next role starts.
+   */
   became(role: Role): void {
     if (this.#leading !== undefined) this.#stopLeading(this.#leading)
     this.#role = role
@@ -140,8 +148,8 @@ export class Leases {
   }
 
   /**
-   * Called when a configuration has come into force. A member that it removes may still hold a
-   * lease.
+   * Called when a configuration has come into force. A member that the new configuration removes
+   * may still hold a lease, and so may still be serving clients.
    */
   reconfigured(): void {
     const former = this.#listed
@@ -155,8 +163,8 @@ export class Leases {
 
   /**
    * Notes that a member has sent a vote. An observer without a `server.N` line asks a quorum for
-   * the leader before it joins. So the voters know that it may hold a lease, even if the leader
-   * crashes before telling them.
+   * the leader before it joins. From its votes, the voters learn that this observer exists and may
+   * hold a lease, even if the leader crashes before telling them.
    */
   onVote(from: PeerId): void {
     if (this.#listed.has(from)) return
@@ -229,9 +237,10 @@ export class Leases {
   }
 
   /**
-   * Hands the lease back with a last report of sessions. The caller must read no further request in
-   * this role. The leader then knows of every request that was answered, so it can expire sessions
-   * after their ordinary timeout, even for a client that doesn't see its connection close.
+   * Returns the lease to the leader, together with a final report of the active sessions. After
+   * this call, the member must not read any more client requests in its current role. The leader
+   * then knows of every request that was answered, so it can expire sessions after their ordinary
+   * timeout, even for a client that doesn't see its connection close.
    */
   handBack(): void {
     const grantor = this.#grantor
@@ -263,19 +272,22 @@ export class Leases {
   onLinkDown(link: LinkId): void {
     const { nowMs, zab } = this.#options
     const learner = this.#learners.get(link)
-    // Apache's member cannot hand a lease back, but it disconnects its clients when its link ends.
+    // An Apache member can't hand a lease back. But it disconnects its clients when its link to the
+    // leader closes, so we can treat the close as the end of its service.
     const hasLeft = learner?.takesLease === false && nowMs() - learner.reportedToMs < zab.tickTimeMs
     this.#forget(link, !hasLeft)
   }
 
   /**
-   * On the leader, whether a silent session may expire. That requires that its client can no longer
-   * believe that it holds a lock.
+   * On the leader, whether a session whose client has gone silent may be expired. It may only once
+   * the client can no longer believe that its session is alive, and so that it still holds its
+   * locks.
    */
   mayExpire(session: Session, nowMs: number): boolean {
     const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
-    // Require that a quorum still followed this leader at the end of the silence. Otherwise a
-    // leader that is cut off would end sessions that its successor has taken over.
+    // Expire the session only if a quorum was still following this leader after the client had been
+    // silent for long enough. Otherwise a leader that is cut off would end sessions that its
+    // successor has taken over.
     if (this.#leading === undefined || this.#endMs - this.#leaseMs < silentToMs) return false
     if (!this.#options.pipeline().config.sessions.hasLockGuarantee) return true
     return !this.#leading.mayBeServed(session, nowMs)
@@ -299,8 +311,8 @@ export class Leases {
     } else if (othersMs !== undefined && longestMs !== undefined) {
       this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs)
     } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
-      // A leader of version 0.2 grants longer leases. If it restarts with a newer version, it won't
-      // know that, so remember how long they may last.
+      // A leader of version 0.2 grants longer leases. If that leader is upgraded and restarts, it
+      // won't know that it granted them. So this member remembers how long those leases may last.
       this.#memory.unlistedUntil(nowMs + this.#leaseMs)
     }
     this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
@@ -333,7 +345,7 @@ export class Leases {
     const nowMs = this.#options.nowMs()
     const granted = lost.lasting(nowMs)
     this.#leading = undefined
-    // The role has ended in the step that established it.
+    // There is no epoch to record if the role ended in the same consensus step that established it.
     if (epoch < 0) return
     this.#memory.inform(epoch, this.#announceLongest(undefined, nowMs), earlier.endMs)
     this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
@@ -414,7 +426,8 @@ export class Leases {
     const learner = this.#learners.get(link)
     this.#learners.delete(link)
     if (learner?.member === undefined) return
-    // An archiver has neither a lease nor a `server.N` line, so no leader should wait for it.
+    // An archiver connects as a learner, but has neither a lease nor a `server.N` line. Don't count
+    // it as lost, or leaders would wait for a lease that it never had.
     const isLost = mayStillServe && (learner.takesLease || this.#listed.has(learner.member))
     if (isLost) this.#observers.lose(learner)
     else this.#observers.remove(learner)
@@ -422,8 +435,9 @@ export class Leases {
   }
 
   /**
-   * Renews the leader's own lease, counting from the last time at which a quorum followed it. Any
-   * later leader needs a voter from that quorum, so it can only have begun after that time.
+   * Renews the leader's own lease, counting from the last time at which a quorum followed it. That
+   * is safe because a new leader needs a voter from the same quorum, so no new leader can have
+   * started before that time.
    */
   #renewByQuorum(): void {
     const { nowMs, peer, zab } = this.#options
@@ -438,7 +452,8 @@ export class Leases {
       peer.isQuorum(id => (followedAtMs.get(id) ?? NEVER) >= atMs),
     )
     const endMs = Math.max(...confirmed) + this.#leaseMs
-    // This member has been the only voter until now.
+    // Until now this member was the only voter, so its lease had no end. Give it a lease of normal
+    // length, starting now.
     if (this.#endMs === FOR_EVER && endMs !== FOR_EVER) this.#setEnd(nowMs() + this.#leaseMs)
     else this.#extend(endMs)
   }

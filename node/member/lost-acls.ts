@@ -14,7 +14,7 @@ export function recordLostAcls({ database, ports }: Pipeline, snapshots: Snapsho
     affected: lostZnodesText(lost),
     remedy: LOST_ACL_REMEDY,
   })
-  // Take a new snapshot, to protect these znodes after a rollback. A release before 0.4.0 would
-  // make them public if it loaded the old snapshot.
+  // Take a new snapshot, to protect these znodes after a rollback. If a release before 0.4.0 loaded
+  // the old snapshot, it would give every client access to them.
   snapshots.require()
 }

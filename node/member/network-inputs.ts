@@ -18,7 +18,10 @@ import { BACKLOG_FULL, type NetworkEvents } from './ports.ts'
 export class NetworkInputs implements NetworkEvents {
   readonly #parts: EnsembleParts
   readonly #log: Log
-  /** Compares an arriving snapshot with the former tree, if that tree was released for it. */
+  /**
+   * Compares the snapshot that is being received with this member's former tree. It is set only if
+   * that tree was freed to make room for the snapshot.
+   */
   #comparison: TreeComparison | undefined = undefined
 
   constructor(parts: EnsembleParts, log: Log) {
@@ -98,8 +101,8 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   /**
-   * Handles a notice. Consensus must not see it, because it would mistake the notice for the answer
-   * to a ping.
+   * Handles a notice, which is a PING packet that a learner sends on its own initiative. Consensus
+   * must not see it, because it would mistake the notice for the answer to a ping.
    */
   #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
     const { leases, pipeline } = this.#parts

@@ -29,10 +29,14 @@ export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | und
 export interface LoginPorts {
   readonly hash: Hash
   /**
-   * The passwords of SASL users, if they can change. By default, those of the configuration apply.
+   * Looks up the password of a SASL user. Set it if passwords can change while the member runs. By
+   * default, the passwords in the configuration are used.
    */
   readonly passwordOf?: PasswordOf | undefined
-  /** The subtrees to which users are confined, if those can change. */
+  /**
+   * Looks up the subtrees that a user is restricted to. Set it if those restrictions can change
+   * while the member runs.
+   */
   readonly subtreesOf?: SubtreesOf | undefined
   /** The member's Kerberos keys, if the configuration names some for clients. */
   readonly acceptor?: Acceptor | undefined
@@ -98,8 +102,8 @@ export function recoveryOptions(
     clock: ports.clock,
     log: ports.log,
     newDatabase: () => newDatabase(config, seed, ports.crc32),
-    // Put the configuration into a new database. If an Apache member takes over this directory, it
-    // shows its clients the `/zookeeper/config` from the snapshot.
+    // Write the configuration into `/zookeeper/config` of a new database. An Apache server that
+    // later takes over this directory serves that znode as it finds it in the snapshot.
     onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
     // A standalone server always accepts an empty directory, because there is no other member that

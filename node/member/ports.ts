@@ -1,4 +1,7 @@
-/** What an ensemble member needs of the network between members; `node/io` has the real one. */
+/**
+ * The interfaces through which a member talks to other members. `node/io` implements them for a
+ * real network.
+ */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
@@ -24,14 +27,17 @@ export interface NetworkEvents {
   /** Reports progress in a long transfer. `incoming` is the part of a snapshot that has arrived. */
   onProgress(link: LinkId, incoming?: Database): void
   /**
-   * A part of a large packet has arrived. On a thin link such a packet takes seconds, and the pings
-   * wait behind it, so this counts as a sign of life.
+   * Called when a part of a large packet has arrived, which counts as a sign of life from the
+   * sender. On a slow link such a packet takes seconds, and no ping can get through meanwhile.
    */
   onPartOfPacket(link: LinkId): void
   onLinkDown(link: LinkId, reason: string): void
 }
 
-/** The reason that `onLinkDown` gives if more than `backlogBytes` were queued behind a snapshot. */
+/**
+ * The reason that `onLinkDown` reports when a link was closed because more than `backlogBytes`
+ * piled up in its queue while a snapshot was being sent.
+ */
 export const BACKLOG_FULL = 'clients write too much while the learner catches up'
 
 /** Traffic of one link since it was opened, or since its counters were reset. */
@@ -76,7 +82,7 @@ export interface NetworkMemory {
 
 export interface Network extends DelayNetwork {
   /**
-   * Binds the election port; events follow from now on. Rejects when the port cannot be bound.
+   * Binds the election port, and starts delivering events. Rejects when the port cannot be bound.
    * `lastSeen` returns the configuration last seen: this member also connects to the addresses that
    * it lists.
    */
@@ -87,7 +93,7 @@ export interface Network extends DelayNetwork {
   connect(call: Call): void
   /** Accepts learners on this port and on no other. */
   listen(port: LinkPort | undefined): void
-  /** Queues the packets after earlier ones; they leave with `flush`. */
+  /** Adds the packets to the link's send queue. They are sent by the next `flush`. */
   send(link: LinkId, packets: readonly QuorumPacket[]): void
   /** Sends SNAP, the tree and the signature. Later packets are queued behind them. */
   sendSnapshot(link: LinkId, zxid: Zxid, tree: TreeWriter, isCompressed: boolean): void

@@ -65,8 +65,8 @@ export class QuorumMetrics {
   }
 
   /**
-   * Records the time from a proposal to its ack, including the network. Depends on the clock of
-   * this member only.
+   * Records the time from a proposal to its ack, including the network. Both times come from this
+   * member's clock, so clock differences between members don't affect the result.
    */
   acked(by: PeerId, { bytes }: Entry, wallMs: number): void {
     const latencyMs = wallMs - longAsNumberAt(bytes, TIME_AT)

@@ -36,8 +36,8 @@ export class RecentEntries {
 
   /**
    * Returns the entries for `DurableState.recent`. Their `base`, the zxid before the first entry,
-   * must be a real transaction, or a search of the log wouldn't find it. Subtracting 1 doesn't
-   * always work, because the first entry may be the first of an epoch.
+   * must be a real transaction, or a search of the log wouldn't find it. We can't simply subtract 1
+   * from the first entry's zxid, because that entry may be the first of its epoch.
    */
   of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {
     const [first] = this.#entries

@@ -25,7 +25,7 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
 /**
  * Starts the member, and runs a recovery if the file `recover` exists. The file is read before the
  * start, because a member that had begun to follow a leader would recover the leader's data instead
- * of its own. The file applies to one start only.
+ * of its own. The file triggers only one recovery, and has no effect on later starts.
  */
 export async function startOrRecover(
   ensemble: Recoverable,

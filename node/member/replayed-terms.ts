@@ -5,7 +5,8 @@ import type { LogRecord } from '../storage/txn-log.ts'
 import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
 
 /**
- * The terms found while replaying the log. They are newer and more reliable than those in the file
+ * The terms that are found while the transaction log is replayed. A term is the range of
+ * transactions of one epoch. These terms are newer and more reliable than those in the file
  * `lineage`.
  */
 export class ReplayedTerms {

@@ -1,8 +1,8 @@
 /**
- * Closes the sessions that come with a backup or a copy. Their clients belong to the original
- * ensemble, or have seen writes that the backup lacks. If its session survived, such a client would
- * continue as if it still held its locks. So the first leader closes them all. A recovery that may
- * drop writes does the same.
+ * Closes the sessions that are stored in a restored backup or a copied data directory. Their
+ * clients belong to the original ensemble, or have seen writes that the backup lacks. If its
+ * session survived, such a client would continue as if it still held its locks. So the first leader
+ * closes them all. All sessions are also closed after a recovery that may have dropped writes.
  */
 import { epochOf, type SessionId } from '../../lib/wire/ids.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'

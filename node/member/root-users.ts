@@ -1,6 +1,6 @@
 /**
- * Implements `sasl.rootUsers`, the ACL that Bitnami's image sets on the root at an ensemble's first
- * start.
+ * Implements `sasl.rootUsers`, which restricts the ACL of `/` to the listed SASL users at an
+ * ensemble's first start. Bitnami's image does the same.
  */
 import { Perms } from '../../lib/wire/opcodes.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -9,9 +9,10 @@ import { proposeAcl } from '../pipeline/prepare.ts'
 const PATHS: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota']
 
 /**
- * Sets the ACL. A leader or standalone server calls this before it grants any session. Which znodes
- * still need the ACL is read from the tree, so the next leader completes an interrupted attempt. A
- * tree that clients have already used isn't changed.
+ * Restricts the znodes in `PATHS` to the users in `sasl.rootUsers`. A leader or standalone server
+ * calls this before it grants any session. It changes only znodes whose ACL has never been set, so
+ * if a leader fails halfway, the next leader finishes the job. A tree that clients have already
+ * used isn't changed.
  */
 export function giveRootToUsers(pipeline: Pipeline): void {
   const users = pipeline.config.auth.sasl.rootUsers

@@ -1,4 +1,7 @@
-/** Reports the data that was set aside, until an administrator has removed its folder. */
+/**
+ * Reports that the member holds set-aside data, which is a copy that it made of its files before
+ * overwriting them. The report continues until an administrator removes the copy's folder.
+ */
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import type { Disk } from '../storage/disk.ts'
 import type { DataDirs } from '../storage/file-names.ts'

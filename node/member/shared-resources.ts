@@ -1,7 +1,7 @@
 /**
- * What members agree on outside consensus, in notes on their pings: how large the tree may grow,
- * how fast clients may write, and whose turn it is to write a large snapshot. The leader makes all
- * these decisions.
+ * Coordinates three things between the members, through extra fields in their pings rather than
+ * through consensus: how large the tree may grow, how fast clients may write, and whose turn it is
+ * to write a large snapshot. The leader makes all these decisions.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -38,7 +38,10 @@ export class SharedResources implements SnapshotTurn {
    * first.
    */
   readonly #tickets = new Map<LinkId, number>()
-  /** This member's ticket, or 0 if it is neither writing a large snapshot nor waiting to. */
+  /**
+   * The number that identifies this member's request for a turn to write a large snapshot. It is 0
+   * if the member is neither writing such a snapshot nor waiting to.
+   */
   #ticket = 0
   #lastTicket = 0
   #isGranted = false
@@ -66,8 +69,9 @@ export class SharedResources implements SnapshotTurn {
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
     const { 'tree-room': capacity, 'snapshot-ticket': ticket = 0 } = notes
-    // Apache's learner sends the leader's notes back, which is how we recognise it. It may have
-    // replaced a zkcluster member, whose limit we must then forget.
+    // We recognise an Apache learner because it echoes the leader's ping notes. It may have
+    // replaced a zkcluster member with the same id, in which case we must forget that member's tree
+    // size limit.
     const isApache = before === undefined && notes['tree-limit'] !== undefined
     if (isApache || (capacity !== undefined && capacity !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
@@ -84,9 +88,9 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Called when too many writes have queued up behind a snapshot on this link. Returns whether
-   * writers are slowed down for the next attempt. An observer on a slow link must not slow the
-   * ensemble down.
+   * Called when too many writes have piled up in this link's queue while a snapshot was being sent.
+   * Returns whether client writes will be throttled during the next attempt to send it. They aren't
+   * throttled for an observer, because an observer on a slow link must not slow the ensemble down.
    */
   onBacklogFull(link: LinkId, backlogBytes: number): boolean {
     const { committedConfig, learners } = this.#options.describe()
@@ -97,8 +101,8 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Sets the tree limit to that of the voter with the least memory. Observers don't count, because
-   * a small one must not stop the ensemble.
+   * Sets the tree limit to that of the voter with the least memory. Observers are ignored, because
+   * an observer with little memory must not make the whole ensemble refuse writes.
    */
   chooseTreeLimit(): void {
     if (this.#role === 'leading') this.#options.tree().ofOthers = this.#smallestOfOthers()

@@ -9,8 +9,8 @@ import type { DataDirs } from '../storage/file-names.ts'
 import { ballastBytes, snapshotReserve, type VolumeSpace, writeReserve } from '../storage/space.ts'
 
 /**
- * Writes resume only at this multiple of the reserve, so that slowly returning space doesn't switch
- * them on and off.
+ * Writes are accepted again only when the free space reaches this multiple of the reserve. The gap
+ * keeps the member from switching back and forth while the free space hovers around the reserve.
  */
 const RECOVERED_FACTOR = 1.5
 
@@ -48,7 +48,10 @@ export class SpaceWatch {
   readonly #waiting: ((hasSpace: boolean) => void)[] = []
   /** Size of the volume that holds the log. */
   sizeBytes: number = Number.POSITIVE_INFINITY
-  /** The data or the log volume, whichever has less free space. */
+  /**
+   * The space on whichever volume has less of it free: that of `dataDir` or that of the transaction
+   * log.
+   */
   scarcest: VolumeSpace | undefined = undefined
 
   constructor(options: SpaceWatchOptions) {

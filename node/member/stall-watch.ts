@@ -1,6 +1,7 @@
 /**
  * Detects a write to the transaction log that hangs. A hung disk reports no error, and the member
- * still answers pings, so nothing else notices it while other voters commit.
+ * still answers pings, so the problem would go unnoticed as long as the other voters can commit
+ * without this member.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
@@ -30,8 +31,9 @@ export class StallWatch {
   /** The age of the current write at its last warning, or undefined if it hasn't caused one. */
   #warnedAtMs: number | undefined = undefined
   /**
-   * For how long other voters have been ahead of the write in progress. The value stays low if
-   * their disks are just as slow, in which case another leader would be no better.
+   * For how long the ensemble has been committing transactions that this member's current write
+   * hasn't stored yet. The value stays low if the other voters' disks are just as slow, in which
+   * case another leader would be no better.
    */
   overtakenMs = 0
 

@@ -51,13 +51,13 @@ export async function openStandaloneDisk(
   await records.descendFrom({ ...lineage, terms: [...lineage.terms, term] })
   await records.belongTo(confirmedId(freshId()))
   await records.acceptLoss(lastZxid)
-  // Update the epoch files, because neither we nor Apache open a transaction log that is in a later
-  // epoch than they are.
+  // Update the epoch files, because both zkcluster and Apache refuse to start if the transaction
+  // log has a later epoch than these files record.
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)
   await writeEpoch(disk, dir, EPOCH_FILES.current, epoch)
   log.info('the data of an ensemble member continues standalone', { zxid: hex(lastZxid), epoch })
-  // The ensemble may use the same epoch. Record the first transaction, which tells the two
-  // histories apart even after that transaction has been purged from the log.
+  // The ensemble may later begin an epoch with the same number. So record our first transaction,
+  // which distinguishes the two histories even after it has been purged from the log.
   const onFirst = (txn: Txn): void => {
     const writer = new Writer()
     writeTxn(writer, txn)

@@ -41,8 +41,8 @@ export async function recoverStandalone(
   }
   const lastLogged = await LastLogged.open(options, last)
   await recordLogLocation(options)
-  // Remove the file `recover` even if it wasn't needed. If it stayed, it would silently accept a
-  // later loss of data.
+  // Remove the file `recover` even if it wasn't needed. If the file stayed, a later start would
+  // take it as permission to continue after a new loss of data.
   const marker = `${dataDirOf(dirs)}/${RECOVER_MARKER}`
   if ((await disk.size(marker)) !== undefined) {
     await disk.remove(marker)

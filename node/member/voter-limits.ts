@@ -1,7 +1,7 @@
 /**
- * How large a tree each voter can hold. Every member keeps these limits across roles and restarts,
- * because a leader that forgot an absent voter would let the tree grow until that voter could not
- * start any more.
+ * How large a tree each voter can hold. Every member keeps these limits across roles and restarts.
+ * Otherwise a new leader wouldn't know the limit of a voter that is down, and could let the tree
+ * grow too large for that voter to start again.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { VoterLimit } from '../pipeline/memory/tree-limit.ts'
@@ -10,7 +10,7 @@ export type TreeLimits = ReadonlyMap<PeerId, number>
 
 export interface TreeLimitStore {
   load(): TreeLimits
-  /** Saves the limits in the background, and never fails. */
+  /** Saves the limits in the background. It never throws, even if the write fails. */
   save(limits: TreeLimits): void
 }
 

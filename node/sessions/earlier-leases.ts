@@ -14,7 +14,10 @@ interface Start {
   readonly longestMs: number
 }
 
-/** What a member has said about earlier leases (`LeaseMemory`), on the leader's clock. */
+/**
+ * What a member has reported about leases from earlier epochs (`LeaseMemory`). The times are
+ * converted to the leader's clock.
+ */
 interface Statement {
   readonly unlistedEndMs: number
   /**
@@ -25,8 +28,9 @@ interface Statement {
 }
 
 /**
- * The leases that may still be running. They end when all `holders` have joined this leader, or at
- * `holdersEndMs` at the latest, but never before `othersEndMs`.
+ * The earlier leases that may still be valid. They end when all `holders` have joined this leader,
+ * or at `holdersEndMs` at the latest. In either case the leader must also wait until `othersEndMs`,
+ * for leases whose holders it doesn't know.
  */
 interface Outstanding {
   readonly holders: readonly PeerId[]
@@ -65,7 +69,8 @@ export class EarlierLeases {
   }
 
   /**
-   * Stops waiting, because the leader has inherited no session that an earlier lease could serve.
+   * Stops waiting for earlier leases to end. Called when the leader has inherited no session from
+   * earlier epochs, so that those leases can't matter.
    */
   dismiss(): void {
     this.#endMs = NEVER
@@ -94,7 +99,8 @@ export class EarlierLeases {
       }
     }
     const namedEndMs = this.#named === undefined ? FOR_EVER : this.#endOf(this.#named)
-    // The joining member may have served its clients until now, even if it was the leader itself.
+    // Never move the end to before now. The joining member, which may be this leader itself, may
+    // have been serving clients under its old lease until this moment.
     this.#endMs = Math.max(nowMs, Math.min(this.#endMs, namedEndMs, this.#endByStatements()))
   }
 
@@ -102,8 +108,9 @@ export class EarlierLeases {
     const { epoch, isQuorum, leaseMs, nowMs } = this.#start
     const all = [...this.#statements.values()]
     const known = all.flatMap(({ informed }) => informed ?? [])
-    // A member is informed if its last leader told it about leases. If every possible earlier
-    // quorum includes such a voter, ignore the other members, which can only guess.
+    // A member is informed if its last leader told it about leases. If the uninformed voters are
+    // too few for a quorum, every earlier quorum included an informed voter. In that case, ignore
+    // the uninformed members, which can only guess.
     const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
     const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
     const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))

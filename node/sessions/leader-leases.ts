@@ -11,7 +11,7 @@ interface LeaderLeasesOptions {
   readonly hasObserverMasters: boolean
   /** The learners by their links. */
   readonly learners: ReadonlyMap<number, LearnerLease>
-  /** All global sessions, or none once the role has ended. */
+  /** Returns all global sessions. After the leader's role has ended, it returns none. */
   readonly sessions: () => Iterable<Session>
 }
 
@@ -45,7 +45,7 @@ export class LeaderLeases {
 
   /**
    * Handles what an observer master reports about observers that have joined it or were lost. Call
-   * this before `learner` counts the report.
+   * this before the same report is passed to `learner`.
    */
   onObservers(link: number, learner: LearnerLease, notes: PingNotes, nowMs: number): void {
     for (const id of notes.joined ?? []) {
@@ -53,8 +53,8 @@ export class LeaderLeases {
       this.earlier.joined(id, notes, nowMs)
     }
     const lostMs = notes['lost-lease']
-    // The master's previous report still included the sessions of the observers that it has now
-    // lost.
+    // Keep the master's sessions from expiring until the lost observers' lease ends. The sessions
+    // of those observers were still included in the master's previous report.
     if (lostMs !== undefined) {
       this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
     }
@@ -87,8 +87,8 @@ export class LeaderLeases {
   }
 
   /**
-   * Returns the ids of the learner and its observers, or undefined if it may have observers that it
-   * doesn't report.
+   * Returns the ids of the learner and of the observers that it serves. Returns undefined if the
+   * learner may be serving observers without reporting them.
    */
   holders({ member, observers, sendsNotices }: LearnerLease): readonly PeerId[] | undefined {
     if (member === undefined) return []

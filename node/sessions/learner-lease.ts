@@ -11,7 +11,10 @@ import { NEVER } from './lease-times.ts'
 export class LearnerLease {
   /** The notes with which the learner introduced itself. */
   readonly introduction: PingNotes
-  /** The observers to which the learner passes its lease on. */
+  /**
+   * If the learner is an observer master, the observers that it serves. They get their leases from
+   * it.
+   */
   readonly observers: Set<PeerId> = new Set()
   #member: PeerId | undefined = undefined
   /**
@@ -26,8 +29,8 @@ export class LearnerLease {
   #grantedToMs = NEVER
   #heardAtMs = NEVER
   /**
-   * A lower bound for how far the learner's clock is ahead of ours. It is undefined if the learner
-   * takes no lease.
+   * How far the learner's clock is ahead of ours, at least. It is undefined if the learner doesn't
+   * use leases.
    */
   #offsetMs: number | undefined
   readonly #leaseMs: number
@@ -40,7 +43,7 @@ export class LearnerLease {
     this.#offsetMs = clock === undefined ? undefined : clock - nowMs
   }
 
-  /** Whether the learner takes leases, which Apache's members don't. */
+  /** Whether the learner uses leases. Apache's members don't. */
   get takesLease(): boolean {
     return this.#offsetMs !== undefined
   }
@@ -64,14 +67,18 @@ export class LearnerLease {
   }
 
   /**
-   * Every observer in the learner's last report has answered a packet that was sent at this time or
-   * later.
+   * If the learner is an observer master, the last time at which all its observers are known to
+   * have been following it. Each observer in its last report has answered a packet that was sent at
+   * this time or later.
    */
   get observedAtMs(): number {
     return this.#observedAtMs
   }
 
-  /** The learner has reported all sessions that it or its observers heard from before this time. */
+  /**
+   * The time up to which the learner's reports of session activity are complete. They cover every
+   * session that it or its observers heard from before this time.
+   */
   get reportedToMs(): number {
     return this.#reportedToMs
   }
@@ -107,7 +114,9 @@ export class LearnerLease {
   }
 
   /**
-   * Records the answer to a ping. `lagMs` is the age of the reports from the learner's observers.
+   * Records the answer to a ping. If the learner is an observer master, its answer also covers the
+   * sessions on its observers, but that information is older. `lagMs` says by how much, for the
+   * observer that is furthest behind.
    */
   pingAnswered(clockMs: number | undefined, lagMs: number, nowMs: number): void {
     const sentAtMs = this.#pings.shift()

@@ -15,22 +15,25 @@ interface Led {
  */
 export class LeaseMemory {
   /**
-   * When the leases of members without a `server.N` entry end. The next leader can't know about
-   * those members from its configuration.
+   * The time by which the leases of members without a `server.N` entry will have ended. The next
+   * leader must be told, because its configuration doesn't list those members.
    */
   #othersEndMs: number
   /**
-   * When the leases of members without a `server.N` entry end, according to what this member has
-   * seen itself. Its leader may not know of those leases yet.
+   * The time by which the leases of members without a `server.N` entry will have ended. It is based
+   * only on what this member has seen itself. Its leader may not know of those leases yet.
    */
   #unlistedEndMs = NEVER
-  /** The last leader, if it has described its leases. */
+  /**
+   * The epoch and lease length of this member's last leader. Undefined if that leader said nothing
+   * about its leases.
+   */
   #informed: { readonly epoch: number; readonly leaseMs: number } | undefined = undefined
   #led: Led | undefined = undefined
 
   /**
-   * `othersEndMs` is the time until which leases may last that this member granted before it
-   * restarted.
+   * This member may have granted leases before it restarted. `othersEndMs` is the time by which
+   * those will have ended.
    */
   constructor(othersEndMs: number) {
     this.#othersEndMs = othersEndMs
@@ -47,7 +50,7 @@ export class LeaseMemory {
 
   /**
    * Stores what the leader has said about leases. This replaces what earlier leaders said, because
-   * an established leader's statement covers their leases too.
+   * an established leader also accounts for the leases that its predecessors granted.
    */
   inform(epoch: number, leaseMs: number, othersEndMs: number): void {
     this.#informed = { epoch, leaseMs }

@@ -1,6 +1,7 @@
 /**
- * The durations of the session lease (docs/internals/sessions.md). The member that sends to a
- * client and the leader that expires its session rely on each other, so both use these functions.
+ * The durations of the session lease (docs/internals/sessions.md). A member must stop answering a
+ * client before the leader expires that client's session. Both use these functions, so that they
+ * agree on the timing.
  */
 
 /** A time before all others. */
@@ -13,7 +14,7 @@ export function readTimeoutMs(timeoutMs: number): number {
 }
 
 /**
- * Returns the margin that the leader waits, at least, after a session's timeout before it expires
+ * Returns the minimum extra time that the leader waits after a session's timeout before it expires
  * the session. The margin covers the time that the last frame takes to reach the client, and the
  * 100 ms that the Java client takes to report a lost connection.
  */
@@ -48,15 +49,16 @@ export function moveTimeMs(timeoutMs: number, tickMs: number): number {
 }
 
 /**
- * How many ticks the renewal of a lease can take. Pings are sent every half tick, and a renewal
- * needs three of them to reach an observer through an observer master.
+ * How many ticks the renewal of a lease can take. Pings are sent every half tick, and it takes
+ * three pings in a row for a renewal to reach an observer through an observer master.
  */
 export const RENEWAL_TICKS = 1.5
 
 /**
- * Returns how long a member may serve clients after a ping that a quorum has answered. A learner
- * hears that the ping was answered only with the next ping, half a tick later. With that half tick
- * added, it serves for syncLimit after the last ping, just like an Apache learner.
+ * Returns how long a member may serve clients, counted from the last ping that a quorum has
+ * answered. A learner hears that the ping was answered only with the next ping, half a tick later.
+ * The result includes that half tick, so a learner keeps serving for syncLimit after the last ping
+ * that it received, just like an Apache learner.
  */
 export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
@@ -69,8 +71,8 @@ export function serviceMs(syncLimitTicks: number, tickMs: number): number {
 const LEASE_MAX_TICKS = 5
 
 /**
- * The length of a lease. A lease covers the first part of `serviceMs`. After it ends, a member no
- * longer serves sessions that own ephemeral znodes.
+ * Returns the length of a lease. When its lease ends, a member stops serving sessions that own
+ * ephemeral znodes. It serves other sessions until `serviceMs` has passed, which may be later.
  */
 export function leaseMs(syncLimitTicks: number, tickMs: number): number {
   return serviceMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)

@@ -4,8 +4,9 @@ import { NEVER } from './lease-times.ts'
 /**
  * A learner of version 0.2 expects a lease for the whole of syncLimit. If it gets a shorter one, it
  * considers its leader outdated, and never tells a client that its session has expired. So a leader
- * grants such a learner a long lease. It first announces that to the members, so that none of them
- * can tell the next leader that all leases were short.
+ * grants such a learner a long lease. Before it does, it announces to the other members that there
+ * will be long leases. Otherwise one of them could tell the next leader that all leases were short,
+ * and that leader would expire sessions too early.
  */
 export class LongLeases {
   /** The members that may still believe that all leases are short. */
@@ -18,7 +19,7 @@ export class LongLeases {
     this.#endMs = Math.max(this.#endMs, endMs)
   }
 
-  /** Whether a packet that leaves now has to announce long leases. */
+  /** Returns whether a packet that is sent to `to` now must announce that long leases may exist. */
   announce(to: PeerId | undefined, nowMs: number): boolean {
     if (nowMs < this.#endMs) return true
     this.#shortAtMs = nowMs

@@ -1,8 +1,8 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 
 /**
- * The lease of learners whose link to the leader has ended. Those learners may be cut off from the
- * leader, but still serving clients.
+ * A lease that is held by learners whose link to the leader has closed. Those learners may be cut
+ * off from the leader, but still serving clients.
  */
 export interface LostLease {
   readonly lostAtMs: number

@@ -6,8 +6,8 @@ const NO_LINKS: readonly number[] = []
 const NO_LEASES: readonly LostLease[] = []
 
 /**
- * A session that this member keeps alive. Its connection refers to it, which saves a look-up per
- * request.
+ * A session that this member keeps alive. The client's connection holds a direct reference to this
+ * object, so a request needn't look the session up by id.
  */
 export class Session {
   readonly id: SessionId
@@ -41,15 +41,15 @@ export class Session {
   heardAtMs = 0
   /**
    * On the leader, the links of all learners that may be serving this session's client. `owner`
-   * alone is not enough, because a delayed packet may come from a member that the client has
+   * alone is not enough, because a delayed packet can set it to a member that the client has
    * already left.
    */
   links: readonly number[] = NO_LINKS
-  /** On the leader, the leases under which a lost learner may still serve the session. */
+  /** On the leader, the leases of disconnected learners that may still be serving this session. */
   lostLeases: readonly LostLease[] = NO_LEASES
   /**
-   * On the leader, true if the session is older than the epoch, so that a member may serve it under
-   * an earlier lease.
+   * On the leader, true if the session was created in an earlier epoch. A member may then still be
+   * serving it under a lease from an earlier leader.
    */
   isInherited = false
 
@@ -65,8 +65,8 @@ export class Session {
 }
 
 /**
- * The stored time-out of a session that has begun to end. Apache lets such a session expire at its
- * next tick.
+ * The timeout that is stored for a session that is being closed. Apache expires a session with this
+ * timeout at its next tick.
  */
 export const ENDING_TIMEOUT_MS = 0
 

@@ -51,9 +51,10 @@ async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void
 
 /**
  * Replaces the database on disk with one that was received from the leader. The order of the steps
- * matters, because a crash must never leave an old snapshot with newer log records on top of it.
- * First the records that the leader does not have are removed. Then the new snapshot is written,
- * and finally all older files are removed. The log writer must be closed before this call.
+ * matters, because after a crash, the member must never replay the leader's newer log records onto
+ * one of its own old snapshots. First the records that the leader does not have are removed. Then
+ * the new snapshot is written, and finally all older files are removed. The log writer must be
+ * closed before this call.
  */
 export async function installDatabase(
   options: RecoveryOptions,
@@ -69,8 +70,9 @@ export async function installDatabase(
 }
 
 /**
- * Removes all data, which leaves the files of an empty member. Logs go first, because logs without
- * a snapshot would prevent a start.
+ * Removes all data, so that the directories look like those of a member that has none. Transaction
+ * logs are removed first, because a crash in between must not leave logs without a snapshot, which
+ * would prevent the next start.
  */
 export async function discardAll(options: RecoveryOptions): Promise<void> {
   await removeLogs(options)

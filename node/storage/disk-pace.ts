@@ -4,9 +4,9 @@
  */
 const LEAST_RUN = 32
 /**
- * How many writes of a single entry must occur in a row before the event loop may block on one. If
- * recent writes had several entries, other requests would probably arrive while the event loop is
- * blocked.
+ * The event loop may block on a write only after this many consecutive writes have contained a
+ * single entry each. Writes with several entries show that the member is busy, so other requests
+ * would probably arrive while the event loop is blocked.
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
@@ -14,7 +14,8 @@ const LONGEST_RUN: number = 1 << 16
 const OUTLIER_FACTOR = 10
 /**
  * The disk counts as quick while its average write takes less than this multiple of `quickMs`. With
- * such a disk, a commit gains nothing from logging on more members and using the first answer.
+ * such disks, sending a proposal to more members than a quorum needs doesn't make the commit any
+ * faster.
  */
 const EVEN_FACTOR = 4
 /** Weight of the newest write in the average. */
@@ -24,8 +25,8 @@ const WEIGHT: number = 1 / 16
  * Decides whether a log write may block the event loop. On a very quick disk, that costs less than
  * handing the write to another thread and being woken up again. A round trip to the thread pool
  * takes 30 us of CPU and 70 us of latency, while a sync on a good disk takes 60 to 150 us. If a
- * blocking write turns out to be unusually slow, twice as many quick writes are required before the
- * next blocking one.
+ * blocking write turns out to be unusually slow, the number of quick writes that must be seen
+ * before blocking again is doubled.
  */
 export class DiskPace {
   readonly #quickMs: number
@@ -53,14 +54,14 @@ export class DiskPace {
     return this.#averageMs < this.#quickMs * EVEN_FACTOR
   }
 
-  /** Whether the event loop may wait for another single write. */
+  /** Whether the event loop may block on the next write that contains a single entry. */
   get mayWait(): boolean {
     if (this.#loneRun < LEAST_LONE_RUN || this.#run < this.#needed) return false
     return this.#averageMs < this.#quickMs
   }
 
   /**
-   * Records a write that ran on another thread, so that its duration didn't block the event loop.
+   * Records the duration of a write that ran on another thread, and so didn't block the event loop.
    */
   written(durationMs: number, entries: number): void {
     this.#loneRun = entries === 1 ? this.#loneRun + 1 : 0

@@ -125,8 +125,8 @@ export class DiskRecords {
   }
 
   /**
-   * Logs a failed write of a record, once. The record is allowed to lag behind, so the member can
-   * continue.
+   * Logs a failure to write one of the record files, but only the first time. The member continues,
+   * because an outdated record is harmless.
    */
   readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return
@@ -212,8 +212,8 @@ export class DiskRecords {
     if (committed === this.#noted && (this.#isNoteDurable || !sync)) return
     this.#isNoteDurable = false
     // Overwrite the file in place. That needs no new disk space, and a power loss cannot lose the
-    // previous value together with the new one. The value is written twice, so a partial write
-    // shows as two lines that differ.
+    // previous value together with the new one. The file holds the value on two lines, so a reader
+    // can detect a partial write because the lines differ.
     const path = `${this.#dir}/${RECORD_FILES.committed}`
     await this.#disk.overwrite(path, printNote(committed), { sync })
     this.#noted = committed

@@ -20,7 +20,10 @@ export interface ByteSink {
   write(bytes: Uint8Array): Promise<void>
   /** Everything is durable when this resolves, except the directory entry (see `syncDir`). */
   close(): Promise<void>
-  /** Abandons the stream. The bytes that were already written may be removed. It never rejects. */
+  /**
+   * Abandons the stream. The implementation may delete the bytes that were already written. The
+   * promise never rejects.
+   */
   abort(): Promise<void>
 }
 
@@ -40,7 +43,10 @@ export interface LogFile {
 }
 
 export interface Disk {
-  /** Names of the files in a directory, in no order; none when the directory is missing. */
+  /**
+   * Returns the names of the files in a directory, in no particular order. The list is empty if the
+   * directory is missing.
+   */
   list(dir: string): Promise<string[]>
   /** The size of a file in bytes, or undefined if it is missing. */
   size(file: string): Promise<number | undefined>
@@ -58,9 +64,9 @@ export interface Disk {
    */
   overwrite(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
-   * Copies `file` to `to`. The copied bytes are durable at once, but the names are durable only
-   * after `syncDir` of both directories. Later changes to one file never affect the other, though
-   * they may share disk space.
+   * Copies `file` to `to`. The copied bytes are durable when the promise resolves. To make the
+   * directory entries durable too, call `syncDir` on both directories. Later changes to one file
+   * never affect the other, though they may share disk space.
    */
   duplicate(file: string, to: string): Promise<void>
   /** Truncates the file and makes that durable. */
@@ -69,13 +75,16 @@ export interface Disk {
   remove(file: string): Promise<void>
   rename(from: string, to: string): Promise<void>
   /**
-   * Creates the directory and its parents. An existing one is no error, unless it cannot be written
-   * to.
+   * Creates the directory and its parents. It isn't an error if the directory exists, unless it
+   * isn't writable.
    */
   makeDir(dir: string): Promise<void>
-  /** Names of the directories in a directory, in no order; none when it is missing. */
+  /**
+   * Returns the names of the subdirectories, in no particular order. The list is empty if `dir` is
+   * missing.
+   */
   listDirs(dir: string): Promise<string[]>
-  /** Removes the directory and everything in it; a missing one is no error. */
+  /** Removes the directory and everything in it. It isn't an error if the directory is missing. */
   removeDir(dir: string): Promise<void>
   /** Space on the volume of the directory. */
   space(dir: string): Promise<VolumeSpace>
@@ -87,14 +96,18 @@ export interface Disk {
 }
 
 /**
- * The interface to gzip, which pure code can't import. The whole stream is a single gzip member.
+ * The interface to gzip. It is injected because code outside the `io` folders may not import
+ * Node.js modules. A stream is compressed as a single gzip block (a "member" in the gzip format).
  */
 export interface Compression {
   gzip(into: ByteSink): ByteSink
   gunzip(from: ByteSource): ByteSource
 }
 
-/** How snapshots are written; the suffix of the file name says how one is read. */
+/**
+ * The compression with which snapshots are written. When a snapshot is read, the suffix of its file
+ * name determines the compression.
+ */
 export type SnapshotMethod = 'plain' | 'gz' | 'snappy'
 
 /** How many bytes recovery reads from a file at a time. */

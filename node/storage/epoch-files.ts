@@ -109,8 +109,8 @@ export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
 
 /**
  * Returns the epoch if it is plausible, and otherwise undefined, as if its file were missing. A
- * negative value comes from a member that had no database, and one far above `reached` can't belong
- * to this ensemble.
+ * negative epoch is implausible because it was written by a member that had no database. An epoch
+ * far above `reached` is implausible because it can't belong to this ensemble.
  */
 function known(epoch: number | undefined, reached: number): number | undefined {
   if (epoch === undefined || epoch < 0 || !isPlausibleEpoch(epoch, reached)) return undefined

@@ -29,7 +29,8 @@ interface Seam {
 export class EpochGaps {
   readonly #database: Database
   /**
-   * The digest that the tree should have now according to its leader, or null if that is unknown.
+   * The digest that the tree should have at this point of the replay, as computed by the leader
+   * that proposed the transactions. It is null if that digest is unknown.
    */
   #digest: bigint | null
   /**
@@ -46,7 +47,10 @@ export class EpochGaps {
    * there on. It is 0 if none is known.
    */
   readonly #servedZxid: Zxid
-  /** True if the snapshot came from a leader without a digest, and no digest has matched since. */
+  /**
+   * True if the loaded snapshot was received from a leader and has no digest, and the tree hasn't
+   * matched any digest in the log since.
+   */
   #isUnproven: boolean
 
   /**
@@ -70,8 +74,8 @@ export class EpochGaps {
   /** Call this before the transaction is applied. */
   before({ zxid, offset, file }: LogRecord): void {
     const after = this.#database.lastZxid
-    // Check only the first record of a file, because only the loss of a whole file leaves no other
-    // trace.
+    // Check only the first record of each file. A gap between epochs can go unnoticed only if a
+    // whole file is lost, because other losses leave visible damage.
     if (offset !== LOG_HEADER_BYTES || epochOf(zxid) === epochOf(after)) return
     if (this.#seam !== null) return
     const isEndSkipped = after < this.#exactAt && this.#exactAt < zxid
@@ -101,8 +105,9 @@ export class EpochGaps {
   end(): void {
     if (this.#seam === null || !this.#isWrong) return
     const { after, next, file } = this.#seam
-    // If a member crashed while it was synchronising, its tree is ahead of its log. A mismatch then
-    // proves no gap, unless the member has served clients since.
+    // If a member crashed while it was synchronising, its tree may contain changes that its log
+    // doesn't have yet. A digest mismatch then doesn't prove that transactions are missing, unless
+    // the member has served clients since.
     const hasServed = next <= this.#servedZxid && this.#servedZxid <= this.#database.lastZxid
     if (this.#isUnproven && !hasServed) return
     const what = `${hex(next)} follows ${hex(after)}, but not this tree: transactions are missing`

@@ -23,7 +23,10 @@ export interface DataDirs {
   readonly marker: string
 }
 
-/** dataLogDir defaults to dataDir. Superfluous slashes are dropped, as by Java's File. */
+/**
+ * Returns the data directories. `dataLogDir` defaults to `dataDir`. Redundant slashes are removed,
+ * as Java's `File` does.
+ */
 export function dataDirs(dataDir: string, dataLogDir: string = dataDir): DataDirs {
   const [data, log] = [tidy(dataDir), tidy(dataLogDir)]
   return { snapshots: `${data}/version-2`, logs: `${log}/version-2`, marker: log }

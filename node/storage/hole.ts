@@ -1,9 +1,9 @@
 /**
  * The file `hole` records that transactions are missing from the middle of the log. It holds the
- * zxid of a transaction after the missing ones. A partly written last record may never have been
- * acknowledged, but a hole is a certain loss. So the member votes only for a leader whose history
- * reaches that zxid. The file has an effect only while the file `incomplete` exists
- * (`disk-records.ts`).
+ * zxid of a transaction after the missing ones. Such a hole always means that acknowledged data was
+ * lost, unlike a partly written last record, which may never have been acknowledged. So the member
+ * votes only for a leader whose history reaches that zxid. The file has an effect only while the
+ * file `incomplete` exists (`disk-records.ts`).
  */
 import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'

@@ -17,7 +17,7 @@ const INTERVAL_MS = 1000
 
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'timers' | 'log'>
 
-/** Returns the recorded zxid, or 0 if the file is missing or torn. */
+/** Returns the recorded zxid, or 0 if the file is missing or was only partly written. */
 export async function readLastLogged({ disk, dirs }: Options): Promise<Zxid> {
   const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
   return readNote(text ?? '') ?? NO_ZXID
@@ -66,7 +66,10 @@ export class LastLogged {
     return this.#write(true)
   }
 
-  /** The record may lag behind, so a failure does not stop the server. */
+  /**
+   * Writes the file. A failure doesn't stop the server, because an outdated value in this file is
+   * harmless.
+   */
   #write(sync: boolean): Promise<void> {
     const { disk, dirs, log } = this.#options
     const file = `${dirs.snapshots}/${NAME}`

@@ -2,8 +2,9 @@
  * Reads the log on disk for learners that need older transactions than the leader keeps in memory
  * (quorum.md "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. The
  * reader never returns transactions with a gap between them (ZOOKEEPER-2846, 2418). Within an
- * epoch, the counters reveal a gap. At the end of an epoch, a gap shows as a snapshot whose zxid
- * lies between two consecutive log records. Only a member that received a SNAP has such a snapshot.
+ * epoch, the counters reveal a gap. Between epochs, the reader detects a gap by finding a snapshot
+ * whose zxid lies between two consecutive log records. Such a snapshot exists only if the member
+ * received a SNAP instead of the transactions in between.
  */
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
@@ -173,8 +174,8 @@ export class LogCursor {
 }
 
 /**
- * Bytes of a log without its padding, accurate to one step. Zeros inside the log may make the
- * result too small.
+ * Returns the size of a log file without its zero padding, accurate to `PADDING_STEP_BYTES`. The
+ * result may be too small if the records contain a long run of zeros.
  */
 async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
   const size = (await disk.size(file.path)) ?? 0
@@ -192,8 +193,9 @@ async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
 /**
  * Returns how much of the log may be read before sending a snapshot is preferred
  * (`zookeeper.snapshotSizeFactor`). The limit is `factor` times the size of the newest snapshot on
- * disk or of the current tree, whichever is larger. The file alone isn't enough, because after a
- * start with an empty directory, the only snapshot may be that of the empty tree.
+ * disk or of the current tree, whichever is larger. The snapshot's size alone would be misleading:
+ * a member that started without data may have a large tree by now, but only the snapshot of its
+ * empty tree.
  */
 export async function feedLimit(
   disk: Disk,

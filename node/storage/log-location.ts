@@ -11,8 +11,8 @@ import { LOCAL_FILES } from './side-files.ts'
 const NAME = LOCAL_FILES.logLocation
 const FILE_MAX_BYTES = 8192
 /**
- * The value for a log in the same folder as this file. It stays correct if `dataDir` is moved or
- * copied.
+ * The value that is stored when the transaction log is in the same folder as the file
+ * `logLocation`. Unlike an absolute path, it stays correct if `dataDir` is moved or copied.
  */
 const HERE = '.'
 

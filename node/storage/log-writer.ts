@@ -21,8 +21,8 @@ import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
  */
 const PREALLOC_MARGIN_BYTES = 4_096
 /**
- * The size of the largest entry that may be written synchronously, on the event loop. Writing 10 MB
- * takes 30 ms on a good disk.
+ * The size of the largest entry that may be written synchronously, on the event loop. Larger
+ * entries would block the event loop for too long: writing 10 MB takes 30 ms even on a good disk.
  */
 const WAITED_MAX_BYTES: number = 64 << 10
 /**
@@ -79,9 +79,9 @@ export interface LogWriterOptions extends LogConfig {
    */
   readonly reclaimSpace?: () => Promise<boolean>
   /**
-   * Called for every batch, for metrics and the warning about slow syncs. `durationMs` is how long
-   * the write took. `waitedMs` is the time from the append of the batch's first entry to the end of
-   * the write.
+   * Called after each batch is written, so that the caller can update metrics and warn about slow
+   * syncs. `durationMs` is how long the write took. `waitedMs` is the time from the append of the
+   * batch's first entry to the end of the write.
    */
   readonly onWrite?: (durationMs: number, waitedMs: number, entries: number) => void
 }
@@ -258,8 +258,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes on the event loop. That saves the trip to another thread and the wake-up, which are half
-   * the cost of a single write.
+   * Writes synchronously, blocking the event loop. That avoids handing the write to another thread
+   * and being woken up afterwards, which together make up half the cost of a write with one entry.
    */
   #writeNow(file: OpenFile): void {
     const { clock } = this.#options
@@ -296,9 +296,10 @@ export class LogWriter {
   }
 
   /**
-   * Writes what was appended, reports it and closes the file. Until this resolves, the member must
-   * not vote or read the log directory, because a write that is still in flight would change the
-   * log meanwhile (ZOOKEEPER-4712). Resolves after a failure as well.
+   * Writes the remaining entries, reports them as durable, and closes the file. Until this
+   * resolves, the member must not vote or read the log directory, because a write that is still in
+   * flight would change the log meanwhile (ZOOKEEPER-4712). The promise resolves even if a write
+   * has failed.
    */
   close(): Promise<void> {
     this.#closing = true
@@ -403,7 +404,8 @@ export class LogWriter {
       return
     }
     file.handle.extend(target, error => {
-      // Ignore a full disk here. The write itself needs less space, and may still succeed.
+      // Ignore the error if the disk is too full to preallocate the file. The write itself needs
+      // less space, and may still succeed.
       if (!isFull(error) && this.#refused(file, error)) return
       if (error === undefined) file.size = target
       write()
@@ -430,9 +432,9 @@ export class LogWriter {
   }
 
   /**
-   * Returns the size that a file must have before `more` bytes are written. As in Apache, it is 16
-   * plus a multiple of preAllocSizeBytes, but it is never less than the write needs
-   * (ZOOKEEPER-2249).
+   * Returns the size to which the file must be preallocated before `more` bytes are written. As in
+   * Apache, it is 16 plus a multiple of preAllocSizeBytes, but it is never less than the write
+   * needs (ZOOKEEPER-2249).
    */
   #sizeFor(file: OpenFile, more: number): number {
     const step = this.#options.preAllocSizeBytes
@@ -460,7 +462,8 @@ export class LogWriter {
   }
 
   /**
-   * Starts a new file if the current one is too large, unless a waiting entry starts one anyway.
+   * Starts a new file if the current one is too large. It does nothing if an entry that is waiting
+   * to be written will start a new file anyway.
    */
   #rollForSize(): void {
     if (this.#filling.segments.every(segment => segment.newFile === null)) this.#rollNext = true

@@ -11,9 +11,10 @@ const PATH_OFFSET: number = ENTRY_MIN_BYTES + 4
 type Index = Pick<Znodes, 'hashOf' | 'warm'>
 
 /**
- * Loads the path index into the CPU cache for the paths of the next entries of a log, before they
- * are replayed. The checksums of these entries haven't been verified yet, and some entries have no
- * path. That is harmless: prefetching for something that isn't a path only wastes time.
+ * Speeds up the replay of a transaction log. It reads the znode paths of the next few entries, and
+ * prefetches the matching parts of the tree's path index into the CPU cache. The checksums of these
+ * entries haven't been verified yet, and some entries have no path. That is harmless: prefetching
+ * for something that isn't a path only wastes time.
  */
 export class LookAhead {
   readonly #index: Index

@@ -34,14 +34,16 @@ export async function findLostLog(
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
   const former = await readLogLocation(options)
   if (exists && former === dirs.logs) return undefined
-  // `recover` refuses these two cases with a more precise message.
+  // Report no loss in these two cases, because `recover` will refuse to start with a more precise
+  // message.
   if (!exists && !createDirs) return undefined
   if (isSeparate && (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   if (snapshot === undefined) return undefined
   const hasLogs = (await listLogs(disk, dirs.logs)).length > 0
-  // If no former location is recorded, only an empty log folder in `dataDir` is suspicious.
-  // `dataLogDir` may have been removed from zoo.cfg during an upgrade.
+  // If the log's former location wasn't recorded, we suspect a loss only if the log folder is in
+  // `dataDir` and is empty. That is what we would see if `dataLogDir` was removed from zoo.cfg
+  // during an upgrade.
   if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
   if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
   const last = await newestZxidOnDisk(disk, dirs)
@@ -69,7 +71,7 @@ export async function findLostLog(
  * would then fail once `dataLogDir` is back in zoo.cfg.
  */
 async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
-  // The old folder may be unreadable by now. Then its log counts as lost.
+  // If the old folder can't be read any more, treat the transaction log in it as lost.
   const logs = await listLogs(options.disk, former).catch(() => [])
   if (logs.length === 0 || (await isLossAccepted(options))) return
   const what = `dataLogDir was ${parentOf(former)} at the last start, and the transaction log is missing from dataDir`

@@ -55,10 +55,13 @@ export class MemoryDisk implements Disk {
   #entries: Map<string, Inode> = new Map()
   #durableEntries: Map<string, Inode> = new Map()
   #held: PendingWrite[] | null = null
-  /** Counts power losses: writes in flight at that moment are never answered. */
+  /**
+   * The number of simulated power losses. A write that was started before the latest one never gets
+   * its callback.
+   */
   #generation = 0
 
-  /** From now on log writes wait for `completeNext`. */
+  /** Makes log writes hang from now on, until a test finishes each of them with `completeNext`. */
   hold(): void {
     this.#held ??= []
   }
@@ -67,7 +70,10 @@ export class MemoryDisk implements Disk {
     return this.#held?.length ?? 0
   }
 
-  /** Completes the oldest held write, successfully or with the error; false when there is none. */
+  /**
+   * Finishes the oldest write that `hold` has delayed, and makes it fail if `error` is given.
+   * Returns false if no write is waiting.
+   */
   completeNext(error?: Error): boolean {
     const write = this.#held?.shift()
     if (write === undefined) return false

@@ -13,7 +13,7 @@ export const PURGE_RETAIN_MIN = 3
 /**
  * Keeps the `retain` newest snapshots that pass `maybeValid`, and all logs that are needed to
  * replay from the oldest of them. If there are fewer snapshots, nothing is removed. Returns the
- * paths removed. Safe while snapshots and logs are being written.
+ * paths removed. It is safe to call this while snapshots and logs are being written.
  */
 export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise<string[]> {
   const keep = Math.max(retain, PURGE_RETAIN_MIN)
@@ -64,7 +64,8 @@ export async function purgeBefore(
 /**
  * Lists the files to remove. Snapshots come first, so that an interrupted purge leaves no snapshot
  * whose log is gone. A start would fall back to such a snapshot if it couldn't load the newer ones.
- * Each kind is listed oldest first, so that no log has a gap.
+ * Snapshots and logs are each listed oldest first, so that an interrupted purge leaves no gap
+ * between the remaining logs.
  */
 async function notNeeded(
   disk: Disk,

@@ -35,7 +35,8 @@ export async function recoverMember(
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLogLocation(options)
-      // The hole is closed if an administrator has put the missing log back.
+      // The recorded hole no longer applies if the log now reaches its zxid, which happens when an
+      // administrator has put the missing file back.
       const hole = await readHole(disk, dirs.snapshots)
       const isOpen = hole !== undefined && hole > recovered.lastZxid
       return { ...recovered, holeUpTo: isOpen ? hole : undefined }
@@ -96,8 +97,8 @@ async function startOver(
 }
 
 /**
- * Sets the damaged data aside and records the loss. `lostFrom` is the zxid from which the loss is
- * certain, or undefined if it may only be a torn write.
+ * Sets the damaged data aside and records the loss. `lostFrom` is the zxid from which transactions
+ * are certainly lost. It is undefined if the damage may be just an incomplete last write.
  */
 async function giveUp(
   options: RecoveryOptions,
@@ -109,8 +110,8 @@ async function giveUp(
   await setAside(options, reason)
   if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
   if (lostFrom !== undefined) {
-    // Files from Apache have no record of the last commit, but their names show which zxids they
-    // reach.
+    // A data directory from Apache doesn't record the last commit. The zxids in its file names
+    // still show how far its history reached.
     const files = [
       ...(await listLogs(disk, dirs.logs)),
       ...(await listSnapshots(disk, dirs.snapshots)),
@@ -124,8 +125,9 @@ async function giveUp(
 }
 
 /**
- * Whether there are snapshots, and all of them are corrupt. A snapshot that fails for another
- * reason, such as a lack of memory, would fail on every member.
+ * Whether there are snapshots, and all of them are corrupt. Other failures, such as a lack of
+ * memory, don't count. They would occur on every member, so fetching the data from another member
+ * wouldn't help.
  */
 async function areSnapshotsDamaged({ disk, dirs, compression }: RecoveryOptions): Promise<boolean> {
   const files = await listSnapshots(disk, dirs.snapshots)

@@ -29,8 +29,9 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 /** How many snapshots recovery tries before it gives up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
 /**
- * How many bytes of log are replayed between two checks of whether the tree needs compacting.
- * Between two checks, the tree can't grow by much more than this amount.
+ * How many bytes of log are replayed between two checks of whether the tree needs compacting. This
+ * limits the extra memory that a replay needs, because the tree can't grow by much more than this
+ * amount between two checks.
  */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
 export const INITIALIZE_MARKER = 'initialize'
@@ -69,7 +70,7 @@ export interface RecoveryOptions {
   readonly servedZxid?: Zxid | undefined
   /**
    * Called with every replayed transaction, in order, to fill the committed-log cache. `record` is
-   * valid during the call only.
+   * reused afterwards, so don't keep it.
    */
   readonly onReplayed?: (txn: Txn, record: LogRecord) => void
 }
@@ -101,11 +102,11 @@ export interface Recovered {
 }
 
 /**
- * Loads what the directories hold. Removes leftovers: the marker `initialize`, a last log file
- * without any record, interrupted snapshots. Writes snapshot.0 for a new member. Rejects with a
- * StorageError of the kind `corrupt`, `gap`, `missing`, `misplaced` or `io`. `gap` means that a
- * transaction is missing between the snapshot and the log, or inside the log, which Apache ignores.
- * `missing` means that there is a log but no usable snapshot.
+ * Loads the database from the data directories. Removes leftovers: the marker `initialize`, a last
+ * log file without any record, interrupted snapshots. Writes snapshot.0 for a new member. Rejects
+ * with a StorageError of the kind `corrupt`, `gap`, `missing`, `misplaced` or `io`. `gap` means
+ * that a transaction is missing between the snapshot and the log, or inside the log, which Apache
+ * ignores. `missing` means that there is a log but no usable snapshot.
  */
 export async function recover(options: RecoveryOptions): Promise<Recovered> {
   const { disk, dirs, log } = options
@@ -259,8 +260,9 @@ export async function replay(
 
 /**
  * Syncs the files that the previous process wrote last. A killed process may have written records,
- * or renamed a snapshot or an epoch file, without syncing that. The member now relies on those
- * changes, so they must survive a power loss. Only the newest log file can have unsynced records.
+ * or renamed a snapshot or an epoch file, without syncing those changes. The member now relies on
+ * those changes, so they must survive a power loss. Only the newest log file can have unsynced
+ * records.
  */
 async function syncLastChanges({ disk, dirs }: RecoveryOptions): Promise<void> {
   const newest = (await listLogs(disk, dirs.logs)).at(-1)
@@ -356,8 +358,8 @@ class Replay {
 }
 
 /**
- * Whether no transaction can be missing between the two: `next` has the next counter, or is the
- * first of an epoch.
+ * Whether `next` can directly follow `previous`. It can if its counter is one higher, or if it is
+ * the first transaction of a later epoch.
  */
 export function follows(previous: Zxid, next: Zxid): boolean {
   if (next === previous + 1n) return true

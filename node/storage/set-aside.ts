@@ -67,7 +67,10 @@ export async function setAside(options: RecoveryOptions, reason: string): Promis
   log.warn('data is set aside', { folder, ...facts })
 }
 
-/** Paths of the folders, oldest first. A folder with a part on each volume counts once. */
+/**
+ * Returns the paths of the set-aside folders, oldest first. If a copy is split between the snapshot
+ * volume and the log volume, it is listed only once.
+ */
 export async function listSetAside(disk: Disk, { snapshots, logs }: DataDirs): Promise<string[]> {
   const paths = new Map<string, string>()
   for (const dir of new Set([logs, snapshots])) {
@@ -163,7 +166,7 @@ async function isSameFile(disk: Disk, one: string, other: string): Promise<boole
   return true
 }
 
-/** The newest transaction, as far as the files can be read. */
+/** Returns the zxid of the newest transaction that can still be read from the files. */
 export async function newestZxidOnDisk(disk: Disk, dirs: DataDirs): Promise<Zxid> {
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   let newest = snapshot?.zxid ?? NO_ZXID

@@ -14,7 +14,10 @@ export const RECORD_FILES = {
   ensemble: 'ensembleId',
   /** Overwritten in place about once a second. The first value of each epoch is synced. */
   committed: 'lastCommitted',
-  /** Replaced atomically. Only a recovery from a lost quorum waits for that write. */
+  /**
+   * Replaced atomically. The write happens in the background, except during a recovery from a lost
+   * quorum, which waits for it.
+   */
   lineage: 'lineage',
   /** Created atomically when transactions are lost, and removed when a leader has sent them. */
   incomplete: 'incomplete',
@@ -28,6 +31,9 @@ export const LOCAL_FILES = {
   lastLogged: 'lastLogged',
   /** Replaced atomically at a start, if the log has moved. */
   logLocation: 'logLocation',
-  /** Replaced by a rename. It is only a hint, so its directory isn't synced. */
+  /**
+   * Replaced by a rename. The directory isn't synced afterwards, because the file is only a hint
+   * and losing an update is harmless.
+   */
   treeLimits: 'treeLimits',
 } as const

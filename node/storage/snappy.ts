@@ -22,8 +22,8 @@ export function snappyMaxLength(length: number): number {
 
 /**
  * Compresses source[start, start + length) into `out` at `at`; returns the end. `table` has 2^14
- * entries and is scratch space. The search is greedy: it takes the last place with the same four
- * bytes.
+ * entries and is scratch space. The search for repetitions is greedy: it uses the most recent
+ * position that begins with the same four bytes.
  */
 export function snappyCompress(
   source: Uint8Array,
@@ -46,7 +46,8 @@ export function snappyCompress(
     const candidate = table[slot]!
     table[slot] = position
     if (candidate === -1 || wordAt(source, candidate) !== word) {
-      // Data without repetitions is skipped in growing steps.
+      // Skip ahead faster the longer no match is found, so that incompressible data takes little
+      // time.
       position += misses++ >> 5
       continue
     }

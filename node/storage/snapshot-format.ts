@@ -1,7 +1,7 @@
 /**
  * The snapshot file (disk.md "Snapshot layout"): header, tree stream, seal 1, digest section and
- * seal 2, last zxid and seal 3. Checksums are over the uncompressed stream from its first byte,
- * earlier seals included.
+ * seal 2, last zxid and seal 3. A seal is a checksum followed by "/". Each checksum covers the
+ * uncompressed stream from its first byte, including earlier seals.
  */
 
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
@@ -18,9 +18,12 @@ import { TreeParser, type TreeTarget } from './tree-stream.ts'
 const SNAPSHOT_MAGIC = 0x5a4b534e
 const SNAPSHOT_VERSION = 2
 export const SNAPSHOT_HEADER_BYTES = 16
-/** The last bytes of a snapshot: the "/" of a seal. */
+/** The bytes with which every snapshot ends: the string "/" that follows the last checksum. */
 const END_BYTES = [0, 0, 0, 1, 0x2f] as const
-/** A plain file shorter than this cannot hold a header or a seal. */
+/**
+ * An uncompressed file shorter than this is too short for a header or a closing checksum, so it
+ * can't be a snapshot.
+ */
 const PLAIN_MIN_BYTES = 10
 /** The size of a seal: `long adler32, ustring "/"`. */
 const SEAL_BYTES = 13
@@ -56,8 +59,8 @@ export function writeSnapshotHeader(writer: Writer): void {
 }
 
 /**
- * Writes the seals and, between them, the sections of `trailer`; `sum` is the checksum up to the
- * end of the tree.
+ * Writes the part of a snapshot after the tree: the sections of `trailer`, with a checksum before
+ * and after each. `sum` is the checksum up to the end of the tree.
  */
 export function writeTrailer(writer: Writer, sum: number, trailer: SnapshotTrailer): void {
   let summed = writer.length
@@ -89,8 +92,8 @@ export function writeTrailer(writer: Writer, sum: number, trailer: SnapshotTrail
 const SNAPSHOT_FIELD_BYTES_MAX: number = 256 << 20
 
 /**
- * Parses a snapshot as it arrives in chunks and checks every seal. Throws JuteError for damage;
- * target and parser are unusable afterwards.
+ * Parses a snapshot as it arrives in chunks, and verifies every checksum. Throws JuteError if the
+ * snapshot is damaged, after which neither the parser nor its target can be used.
  */
 export class SnapshotParser {
   readonly #tree: TreeParser
@@ -173,8 +176,9 @@ function readDigest(reader: Reader): DigestPoint {
 }
 
 /**
- * Whether a file may be a snapshot, judged by its first or last bytes only. An empty or truncated
- * plain file is not. A truncated compressed file passes and fails later.
+ * Whether a file may be a snapshot, judged by its first or last bytes only. An uncompressed file
+ * that is empty or truncated fails this check. A truncated compressed file passes it, and the
+ * damage is only noticed when the file is loaded.
  */
 export async function maybeValid(disk: Disk, file: SnapshotFile): Promise<boolean> {
   const size = await disk.size(file.path)

@@ -10,9 +10,9 @@ import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
 /**
- * The most log files that a start from the newest snapshot should need: the file in which the
- * snapshot began, and the next one. Scripts that keep only the newest few snapshots and logs rely
- * on this limit.
+ * The maximum number of log files that should have to be replayed after the newest snapshot: the
+ * file in which the snapshot began, and the next one. Scripts that keep only the newest few
+ * snapshots and logs rely on this limit.
  */
 const LOGS_PER_SNAPSHOT_MAX = 2
 
@@ -71,8 +71,8 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   /** The snapshot that was loaded at the start, or null if there was none. */
   readonly loaded: SnapshotFile | null
   /**
-   * The number of transactions replayed at the start. If it is at least half of snapCount, a
-   * snapshot is due at once.
+   * The number of transactions that were replayed when the process started. If it is at least half
+   * of snapCount, a snapshot is due at once.
    */
   readonly txnsReplayed: number
   /** Called with the size of each entry that goes to the log. */
@@ -104,15 +104,16 @@ export class SnapshotKeeper {
   #last: SnapshotFile | null
   #stopped = false
   /**
-   * True if the next start would otherwise have too much to replay, too many log files or no
-   * snapshot at all.
+   * True if a snapshot must be taken soon. Without one, the next start would have too many
+   * transactions to replay, too many log files to read, or no snapshot at all.
    */
   #isRequired: boolean
   /** True if enough has been logged for a snapshot, which may still be waiting for its turn. */
   #isDue = false
   /**
    * Whether the next snapshot shows the tree at a single moment (`isStill`), instead of being
-   * fuzzy. The two kinds fail under different loads, so they alternate after `TooManyChanges`.
+   * fuzzy. The two kinds fail under different loads, so after one kind fails with `TooManyChanges`,
+   * the other kind is tried.
    */
   #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
@@ -133,7 +134,10 @@ export class SnapshotKeeper {
    * their snapshots at the same time.
    */
   #share: number
-  /** Entries since `#last` was begun, including those that the last start replayed. */
+  /**
+   * The number of entries logged since the snapshot `#last` was started, including those that were
+   * replayed when the process started.
+   */
   #txnsSinceLast: number
   /** The size of the tree at the last `checkSize`, and the largest since a snapshot began. */
   readonly #treeBytes = { last: 0, most: 0 }
@@ -199,9 +203,10 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Requires a snapshot after the tree has shrunk. Call this regularly. A start replays the log
-   * from the last snapshot, so it needs memory for the largest tree since that snapshot. Without a
-   * new snapshot, the memory limit couldn't be lowered after a large deletion.
+   * Schedules a snapshot if the tree has shrunk a lot. Call this regularly. A restarting member
+   * replays the log from the last snapshot, so it needs enough memory for the largest size that the
+   * tree has had since then. Without a new snapshot, the memory limit couldn't be lowered after a
+   * large deletion.
    */
   checkSize(): void {
     const { isStandIn, tree } = this.#options.database()
@@ -227,8 +232,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Requires a new snapshot if, with the log file that is about to be created, the newest snapshot
-   * would need more than `LOGS_PER_SNAPSHOT_MAX` log files.
+   * Schedules a new snapshot if the log file that is about to be created would be one too many. At
+   * most `LOGS_PER_SNAPSHOT_MAX` log files should be needed after the newest snapshot.
    */
   async #oweForLogs(reopenedAt: Zxid): Promise<void> {
     this.#reopenedAt = undefined
@@ -309,14 +314,17 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Records that the truncation is over. Otherwise only the next append would show that, which may
-   * take a long time.
+   * Records that the truncation is over, so that snapshots and purges may run again. Without this
+   * call they would stay paused until the next append, which may be a long time away.
    */
   resume(): void {
     this.#isQuiet = false
   }
 
-  /** Cancels the snapshot that is being written: the files are about to change. */
+  /**
+   * Cancels the snapshot that is being written. Call this before the files on disk are truncated or
+   * replaced.
+   */
   async abandon(): Promise<void> {
     this.#isQuiet = true
     this.#isRequired ||= this.#isDue
@@ -395,7 +403,8 @@ export class SnapshotKeeper {
     }
     if (error instanceof SnapshotCancelled) return
     this.#isRequired = false
-    // The member can continue to serve: snapshots only shorten the next start.
+    // A failed snapshot isn't fatal. The transaction log still has all the data, so the next start
+    // just takes longer.
     this.#options.onError()
     this.#options.log.error('snapshot failed', { error: String(error) })
   }

@@ -59,8 +59,8 @@ interface SnapshotOptions {
    */
   readonly untilLogged?: () => Promise<void>
   /**
-   * Returns the memory that is available in addition to the current tree. Without it, there is no
-   * limit.
+   * Returns how much memory is available beyond what the current tree uses. If this option is left
+   * out, the snapshot's memory use isn't limited.
    */
   readonly spareBytes?: (() => number) | undefined
   /**
@@ -126,7 +126,8 @@ export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const trailer = (): SnapshotTrailer => ofNow ?? trailerOf(options)
   const control = { cancelled: false }
   const done = writeAll(options, zxid, tree, trailer, control).finally(() => tree.close())
-  // A caller that cancels and ignores `done` must not bring the process down.
+  // Mark the rejection as handled. Otherwise, if a caller cancels the snapshot and ignores `done`,
+  // the unhandled rejection would crash the process.
   done.catch(() => undefined)
   return {
     zxid,
@@ -183,8 +184,9 @@ async function writeStream(
     spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
     if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
-    // Build the trailer in the same turn of the event loop as the last chunk. Its zxid is then the
-    // one from which a replayed tree matches the digest.
+    // Build the trailer in the same turn of the event loop as the last chunk, so that no
+    // transaction is applied in between. The trailer's zxid is then exactly the point at which a
+    // replayed tree must match its digest.
     if (tree.ended) writeTrailer(tail, sum, trailer())
     await sink.write(chunk)
     if (control.cancelled) throw new SnapshotCancelled()
@@ -291,7 +293,7 @@ export async function unnamedSource(
 }
 
 /**
- * Fills an empty database from an uncompressed snapshot stream and checks all seals. The
+ * Fills an empty database from an uncompressed snapshot stream and verifies all checksums. The
  * AdminServer's restore uses it, too. The caller sets `lastZxid`, because only the caller knows
  * whether to take it from the file's name or from the trailer. Rejects with JuteError; the database
  * is unusable then.
@@ -310,7 +312,7 @@ const NOTHING: TreeTarget = {
   end: () => undefined,
 }
 
-/** Checks every seal of a snapshot without building a tree. Rejects with StorageError. */
+/** Checks every checksum of a snapshot without building a tree. Rejects with StorageError. */
 export async function checkSnapshot(
   disk: Disk,
   compression: Compression,

@@ -1,6 +1,6 @@
 /**
- * How the space on a volume is shared. The log has priority, because without it a member cannot
- * serve.
+ * Divides the space on a volume between the transaction log and the snapshots. The log has
+ * priority, because a member that can't write its log can't serve.
  */
 
 const MIB: number = 1 << 20
@@ -38,8 +38,8 @@ export function snapshotReserve(sizeBytes: number): number {
 }
 
 /**
- * Returns the amount of log that makes a snapshot due, chosen so that four snapshots and their logs
- * fit on the volume.
+ * Returns how many bytes may be logged before a snapshot is due. The amount is chosen so that four
+ * snapshots and their logs fit on the volume.
  */
 export function logBetweenSnapshots(sizeBytes: number): number {
   return sizeBytes / 16

@@ -30,8 +30,8 @@ const SLASH = 0x2f
 interface TreeWriterOptions {
   readonly chunkBytes?: number | undefined
   /**
-   * If true, znodes are written as they were at construction. Each one that changes meanwhile must
-   * be copied first.
+   * If true, znodes are written as they were when the writer was created. To allow that, a znode is
+   * copied before it is changed.
    */
   readonly isStill?: boolean | undefined
   /**
@@ -127,8 +127,9 @@ export class TreeWriter {
     for (let id = ROOT; id !== -1; ) {
       if (still === undefined) this.#writeAsItIs(id)
       else still.visit(writer, id)
-      // Choose the next znode before yielding. Afterwards, this znode might have a new first child,
-      // which the bytes that were just written for it don't account for.
+      // Choose the next znode before yielding. While we are paused, the current znode may get a new
+      // first child. That child must be skipped, because the bytes just written for its parent
+      // don't account for it.
       id = tree.nextInScan(id)
       if (writer.length < this.#chunkBytes) continue
       yield
@@ -186,11 +187,13 @@ export class TreeParser {
   #neededBytes = 0
   #pieces: Uint8Array[] = []
   #gatheredBytes = 0
-  /** Where the rest of a chunk is joined with the next one. */
+  /** The buffer in which the unparsed end of one chunk is joined with the next chunk. */
   #buffer: Uint8Array = new Uint8Array(0)
   #step: Step = 'sessionCount'
   #sessionsLeft = 0
-  /** Progress of the walk over the ACL section, from `#position`. */
+  /**
+   * How far the search for the end of the ACL section has got. The section begins at `#position`.
+   */
   #aclWalk: AclWalk | null = null
 
   constructor(target: TreeTarget, maxField: number = DEFAULT_MAX_FIELD) {
@@ -216,15 +219,16 @@ export class TreeParser {
       this.#target.end()
       return chunk.length - left
     }
-    // At most one incomplete record is kept, or a section of ACL lists.
+    // Keep only the unparsed bytes. They are at most one incomplete record, or the incomplete
+    // section of ACL lists.
     this.#bytes = this.#bytes.slice(this.#position)
     this.#position = 0
     return chunk.length
   }
 
   /**
-   * Adds a chunk. Returns false while a long value is still incomplete, because joining its pieces
-   * each time would be slow.
+   * Adds a chunk. Returns false if a long value is still incomplete. Its chunks are then only
+   * collected, because joining them after every chunk would be slow.
    */
   #append(chunk: Uint8Array): boolean {
     const left = this.#bytes.length - this.#position
@@ -254,15 +258,15 @@ export class TreeParser {
   }
 
   /**
-   * Returns a reused buffer. With a new array for each chunk, the kernel would have to supply fresh
-   * memory pages for the size of the whole tree.
+   * Returns a reused buffer. Allocating a new array for each chunk would be slower, because in
+   * total the kernel would have to supply as much fresh memory as the whole tree takes.
    */
   #bufferFor(length: number): Uint8Array {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)
     return this.#buffer.subarray(0, length)
   }
 
-  /** Takes one step if there are enough bytes; false when more are needed. */
+  /** Parses the next item of the stream. Returns false if its bytes haven't all arrived yet. */
   #advance(): boolean {
     switch (this.#step) {
       case 'sessionCount':

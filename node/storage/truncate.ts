@@ -53,8 +53,8 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
     if (file.zxid <= target) {
       if (!(await maybeValid(disk, file))) continue
       const trailer = await checkSnapshot(disk, compression, file).catch(() => null)
-      // A damaged snapshot is never loaded, so it may stay. If an intact one ended before the
-      // target, so did every older one.
+      // A damaged snapshot is never loaded, so it may stay. Once an intact snapshot turns out to
+      // contain nothing after the target, we can stop, because the same is true of all older ones.
       if (trailer === null) continue
       if (newestTrace(file, trailer) <= target) break
     }

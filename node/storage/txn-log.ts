@@ -4,7 +4,8 @@
  *
  * Reading is stricter than Apache's in one point: bytes after the end of a file's records are never
  * skipped silently. Apache treats zeros or an incomplete record anywhere as the end of the file,
- * and continues with the next file. So twelve zeroed bytes make it lose the rest of that file.
+ * and continues with the next file. So if damage zeroes just twelve bytes, Apache silently loses
+ * the rest of that file.
  */
 
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
@@ -53,7 +54,10 @@ export function endRecord(writer: Writer, mark: number): number {
   return length
 }
 
-/** A record as a visitor sees it. The object and its bytes are reused afterwards. */
+/**
+ * A log record as it is passed to a `RecordVisitor`. The object and its bytes are reused after the
+ * call, so the visitor must copy anything that it keeps.
+ */
 export interface LogRecord {
   readonly zxid: Zxid
   /** The entry is bytes[start, end). */
@@ -271,8 +275,9 @@ export class FileScan {
 
   /**
    * Handles a record that doesn't end where it should. Either a crash left it incomplete, or it is
-   * complete but its length is damaged, in which case everything after it would be lost. In the
-   * second case, the checksum matches a shorter entry that is followed by an end byte.
+   * complete but its length field is damaged. Mistaking the second case for the first would lose
+   * all later records. We recognise the second case because the checksum matches a shorter entry
+   * that is followed by an end byte.
    */
   async #tornRecord(at: number, limit: number): Promise<FileEnd> {
     if (!this.#holds(at, limit - at)) await this.#load(at, limit - at)
@@ -291,7 +296,8 @@ export class FileScan {
 
   async #endOfRecords(end: 'end' | 'torn', behind: number): Promise<FileEnd> {
     // If a crash interrupted the last write, only zeros follow it. Any other bytes after the end of
-    // the records were once written and synced, and may have been acknowledged.
+    // the records were once written and synced, and may have been acknowledged, so they are
+    // reported as corruption.
     if (await this.#zerosFrom(behind)) return end
     throw this.#corrupt(this.position, 'the records end here, but more data follows')
   }
@@ -334,7 +340,8 @@ function areZeros(bytes: Uint8Array, start: number): boolean {
   for (; at < bytes.length && ((bytes.byteOffset + at) & 3) !== 0; at++) {
     if (bytes[at] !== 0) return false
   }
-  // The bytes may end before the next multiple of four, where no Int32Array can begin.
+  // Return early if no bytes are left. `at` may then not be aligned to four bytes, and an
+  // Int32Array can't be created at such an offset.
   if (at >= bytes.length) return true
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
