@@ -42,8 +42,9 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
 }
 
 /**
- * The old pods and claims to look for by name. This includes claims beyond `spec.voters`, which
- * reveal that the old ensemble was larger.
+ * Returns the names under which to look for the old ensemble's pods and claims. It also names
+ * claims with ordinals beyond `spec.voters`, because finding one of those shows that the old
+ * ensemble had more servers than the spec asks for.
  */
 export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
@@ -75,8 +76,9 @@ export const checkAdoptedClaims: Rule = world => {
 }
 
 /**
- * Reports claims whose files the members couldn't write. Any init container is accepted as the
- * remedy, and members check the files again before they write.
+ * Reports a claim whose files belong to another user, so that the members couldn't write to them.
+ * If the spec has any init container, we assume that it fixes the ownership and report nothing.
+ * Members check the files again before they write.
  */
 function permissionProblem({
   observed: { cluster, predecessor },
@@ -121,8 +123,9 @@ function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string |
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /**
- * Reports claims beyond the number of voters. With the wrong set of disks, such as too few or the
- * stale disk of a former server, members could form a quorum that lacks some writes.
+ * Reports that there are more claims to adopt than the spec has voters. Adopting the wrong set of
+ * disks is dangerous: with too few disks, or with the stale disk of a former server, the members
+ * could form a quorum that lacks some writes.
  */
 function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec
@@ -147,7 +150,10 @@ function missingClaimsProblem({ cluster: { meta, spec }, claims }: Observed): st
   return `there is no claim ${first} to adopt: ${way}`
 }
 
-/** Reports claims that would be lost when the user deletes the old objects in the next steps. */
+/**
+ * Reports claims that would be deleted along with the old ensemble's objects, which the user is
+ * about to delete.
+ */
 function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
   const owned = claims.find(each => each.ownerUid !== undefined)
   if (owned !== undefined) {
@@ -165,8 +171,8 @@ function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
 
 /**
  * Waits until the old ensemble has stopped. The step is a wait rather than a refusal, so that the
- * operator checks often and continues soon after the old ensemble is gone. `needed` has the keys of
- * all objects.
+ * operator checks often and continues soon after the old ensemble is gone. `needed` identifies all
+ * objects that this cluster needs.
  */
 export function awaitOldEnsemble(
   observed: Observed,

@@ -1,6 +1,6 @@
 /**
- * Switches `spec.auth` on or off. That takes one round of restarts for the clients' passwords, and
- * three for passwords between members.
+ * Switches `spec.auth` on or off. Switching passwords for clients takes one rolling restart.
+ * Switching passwords between members takes three.
  */
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { contentHash } from '../api/manifest.ts'
@@ -18,21 +18,25 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
 }
 
 /**
- * The `spec.auth` stage that new pods get. A pod can't start without the logins Secret, so the
- * stage doesn't advance until the Secret exists.
+ * Returns the stage of the switch to passwords (`spec.auth`) that new pods should use. A pod can't
+ * start without the Secret that holds the logins, so the stage doesn't advance until that Secret
+ * exists.
  */
 export function authOf(observed: Observed): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec
   const setups = setupsInUse(observed)
   if (auth !== undefined && observed.logins?.isForeign !== false) return setups[0]?.auth
-  // Members that offer Kerberos to each other accept no password.
+  // Members that use Kerberos with each other can't also accept passwords. So passwords between
+  // members stay off while the spec or any pod uses Kerberos.
   const hasKerberos = kerberos !== undefined || setups.some(each => each.kerberos !== undefined)
   const goal = auth?.members === undefined || hasKerberos ? OFF : REQUIRED
   const rank = rankAfter(observed, rankOf, goal)
   return auth === undefined && rank === OFF ? undefined : AUTH_STAGES[rank]
 }
 
-/** The stage of passwords between members, or undefined if they use none. */
+/**
+ * Returns `stage` if members use passwords with each other at that stage, and undefined otherwise.
+ */
 export function memberStage(stage: AuthStage | undefined): AuthStage | undefined {
   return stage === 'clients' ? undefined : stage
 }
@@ -45,8 +49,8 @@ const STAGE_TEXTS: Readonly<Record<AuthStage, string>> = {
 }
 
 /**
- * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
- * doesn't change.
+ * Describes what the stage `next` changes, as a clause to append to the message about a restart.
+ * The clause starts with a comma, and is empty if the stage doesn't change.
  */
 export function authRoundText(before: AuthStage = 'clients', next: AuthStage = 'clients'): string {
   return before === next ? '' : `, with which ${STAGE_TEXTS[next]}`
@@ -60,7 +64,10 @@ const secretLacking: Rule = ({ observed: { cluster, logins } }) => {
   return logins.isForeign ? refused('NameTaken', message) : undefined
 }
 
-/** Waits for the logins, so that a new ensemble never runs without those that its spec asks for. */
+/**
+ * Waits for the Secret with the logins, so that a new ensemble never runs without the passwords
+ * that its spec asks for.
+ */
 export const awaitLogins: Rule = world =>
   hasMembers(world.observed) ? undefined : secretLacking(world)
 

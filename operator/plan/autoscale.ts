@@ -1,8 +1,8 @@
 /**
- * Decides when a pool grows or shrinks. `status.autoscaling` is the only state. A scaling step is
- * first recorded there with the pool's generation, and the next reconciliation carries it out.
- * Doing so changes the generation, so the step happens exactly once, even if the operator restarts
- * in between.
+ * Decides when a pool of observers grows or shrinks. The autoscaler keeps all its state in
+ * `status.autoscaling`. It first records a scaling step there, together with the pool's
+ * `metadata.generation`, and the next reconciliation carries the step out. Scaling the pool changes
+ * its generation, so the step happens exactly once, even if the operator restarts in between.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -38,8 +38,9 @@ const MESSAGES = {
 } as const
 
 /**
- * The message for a high load at the maximum size. The reason stays `HighLoad` at first, because
- * `AtMaximum` would cause a warning for every short peak.
+ * The message for a pool that is overloaded but already has its maximum size. At first it comes
+ * with the reason `HighLoad`. The reason `AtMaximum` causes a warning, which a short peak doesn't
+ * deserve.
  */
 const HIGH_LOAD_AT_MAXIMUM = 'The load is above the target, but the pool has reached maxReplicas.'
 
@@ -75,7 +76,8 @@ export function dueStep(
   if (limits === undefined) return undefined
   const last = status.autoscaling?.lastStep
   if (last?.generation === meta.generation && last.from === now) return last
-  // The API server gives a new pool one replica by default.
+  // The API server gives a new pool one replica by default. That value isn't the user's choice, so
+  // a new pool starts at `minReplicas` instead.
   const isNew = now === 1 && !observed.sets.has(names.pool(meta.name))
   const to = clamp(isNew ? 0 : now, limits)
   const why = `${now > limits.maxReplicas ? 'maxReplicas' : 'minReplicas'} is ${to}`
@@ -111,7 +113,7 @@ export function autoscalingStatus(
   }
 }
 
-/** The longest time that the pool's autoscaler can wait for the next reconciliation. */
+/** Returns how soon the next reconciliation must run for the sake of this pool's autoscaler. */
 export function nextLookMs(observed: Observed, pool: ZkObservers): number {
   const status = autoscalingStatus(observed, pool)
   if (status === undefined || status.reason === 'Inactive') return Number.POSITIVE_INFINITY
@@ -129,22 +131,23 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
     return { reason: 'Settling' }
   }
   const now = pool.spec.replicas
-  // The number of connections is exact, so scaling for it needs neither a delay nor a later check
-  // that it helped.
+  // Unlike load and latency, the number of connections is an exact count. So the pool can scale for
+  // it at once, and needn't check later whether scaling helped.
   const counted = needs.find(need => need.target === 'connections')
   if (counted !== undefined && clamp(counted.replicas, limits) > now) {
     return step(situation, clamp(counted.replicas, limits), counted)
   }
   if (observed.cluster.status.room?.limits !== undefined) return { reason: 'Settling' }
   const isTooLarge = clamp(largest.replicas, limits) < now
-  // Pending pods stay for as long as the load needs them, so that a node autoscaler can react.
+  // Keep pending pods for as long as the load needs them, because a node autoscaler adds nodes when
+  // it sees pending pods.
   const lacksRoom = waitingForRoom(observed, names.pool(pool.meta.name)).length > 0
   if (lacksRoom && !isTooLarge) return { reason: 'NoRoom' }
   if (areClientsMoving(situation)) return { reason: 'Settling' }
   if (largest.replicas > now) return grow(situation, largest)
   const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
-  // The effect of the last step can't be judged until its observers serve, so keep the baseline
-  // that it will be compared with.
+  // The effect of the last scaling step can't be judged until the new observers serve clients.
+  // Until then, keep `baseline`, the measurements from before that step.
   if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
@@ -167,7 +170,8 @@ function areClientsMoving({ observed, group }: Situation): boolean {
 function grow(situation: Situation, need: Need): Decision {
   const { observed, pool, limits, group } = situation
   const { replicas: now } = pool.spec
-  // Observers of another pool that cannot start must not hold this pool back.
+  // Wait for observers that are starting, but not for those that have a problem. Otherwise a stuck
+  // observer of another pool would keep this pool from growing.
   const isStarting = group.pods.some(
     pod => !pod.isVoter && !pod.isReady && pod.problem === undefined,
   )
@@ -206,8 +210,8 @@ function shrink(situation: Situation, need: Need): Decision {
 }
 
 function step({ observed, pool, group }: Situation, to: number, { why }: Need): Decision {
-  // Pools that scale on the same load would all react to it at once, so only the first by name
-  // takes a step.
+  // If several pools scale on the same load, they would all react to it at once. So only the pool
+  // whose name sorts first takes a scaling step.
   const earlier = group.pools.slice(0, Math.max(0, group.pools.indexOf(pool))).filter(isOnDemand)
   const isStepping = (other: ZkObservers): boolean =>
     autoscalingStatus(observed, other)?.lastStep !== other.status.autoscaling?.lastStep

@@ -129,14 +129,15 @@ function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined
 
 /**
  * Returns the image that the archiver must keep for now, or undefined if it can use the voters' new
- * image. It keeps its image until all voters are ready with the new one, so that backups continue
- * if the new image doesn't start. Only the image is held back, because the archiver must follow
- * each round of a change of TLS or SASL.
+ * image. The archiver keeps its image until all voters are ready with the new one, so that backups
+ * continue if the new image doesn't start. Its other settings are updated at once, because the
+ * archiver must keep up with the members during a change of TLS or SASL.
  */
 function provenImage({ observed, desired }: World): string | undefined {
   const set = voterSetOf(observed)
   const ready = voterPods(observed).filter(pod => pod.isReady)
-  // Pods are compared by revision, because an admission webhook may rewrite their image.
+  // To tell whether a pod is up to date, compare its revision and not its image, because an
+  // admission webhook may rewrite the image.
   const isRolledOut =
     set?.revision !== undefined &&
     !hasOldTemplate(observed, desired) &&
@@ -195,8 +196,8 @@ export function backupHealth(
 }
 
 /**
- * The status of the backups. While the archiver is silent, its last report is kept so that users
- * can see its age.
+ * Builds the status of the backups. While the archiver doesn't answer, the status keeps the
+ * archiver's last report, so that users can see how old that report is.
  */
 export function backupStatus({ cluster, backups }: Observed): BackupStatus | undefined {
   if (cluster.spec.backup === undefined) return undefined

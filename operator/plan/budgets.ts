@@ -1,4 +1,7 @@
-/** The condition BudgetConflict: a second PodDisruptionBudget makes every drain fail. */
+/**
+ * Computes the condition BudgetConflict. It warns that a second PodDisruptionBudget selects a
+ * member's pod, which makes every drain of the pod's node fail.
+ */
 import type { Observed } from '../ports/observed.ts'
 import { type Finding, no, yes } from './finding.ts'
 import { listed } from './world.ts'

@@ -20,13 +20,13 @@ import type { CertificateChange, Step } from './steps.ts'
 import { holderOf, listed, type Rule, refused, type World, wait } from './world.ts'
 
 /**
- * How far in the past a certificate's validity begins, because a member's clock may be behind the
- * operator's.
+ * A certificate's validity begins this long before it is issued, so that a member whose clock is
+ * behind the operator's accepts it too.
  */
 const BACKDATED_MS = 86_400_000
 /**
- * A CA is valid for this many lifetimes of a member certificate. It is replaced after half of that
- * time.
+ * A CA is valid this many times as long as a member's certificate. The CA is replaced halfway
+ * through its validity.
  */
 const AUTHORITY_LIFETIMES = 10
 /**
@@ -120,7 +120,8 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
     member: { host: `*.${domain}`, issuer: ca },
   }
   const { certificate, issuer, trusted = [] } = members ?? {}
-  // If the current certificate is unusable, no member can connect anyway, so switch in one step.
+  // If the current certificate is unusable, no member can connect anyway. So issue a certificate
+  // from the new CA right away, instead of changing the CA in three steps.
   if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
     return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
   }
@@ -148,8 +149,8 @@ function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
 
 /**
  * Returns the members that may not have loaded the current Secret. If a member doesn't answer, or
- * is too old to report its certificates, the operator waits only for DELIVERY_MS. Otherwise a lost
- * node could prevent the replacement of a leaked CA.
+ * its version is too old to report certificates, the operator stops waiting for it after
+ * DELIVERY_MS. Without that limit, one failed node could keep a leaked CA from ever being replaced.
  */
 export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonly ObservedPod[] {
   const secret = certificates?.members
@@ -165,8 +166,9 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
 }
 
 /**
- * Waits until the voters have loaded the current certificates. If both Secrets were lost and
- * recreated, a restarted voter couldn't join the others before that.
+ * Waits until the voters have loaded the current certificates. This matters if both Secrets were
+ * lost and recreated: a voter that restarted with the new certificate couldn't connect to voters
+ * that still use the old one.
  */
 export const awaitCertificates: Rule = ({ observed }) =>
   waitFor(

@@ -28,17 +28,18 @@ export const annotateClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Marks the claims that must move to another StorageClass. Voters move only if the user has changed
- * the class, so kept or adopted claims of another class stay as they are. That change is visible
- * only until the old claim templates are replaced, so it is recorded on the claims.
+ * Annotates the claims that must be replaced by claims of another StorageClass. Voters move only if
+ * the user has changed the class in the spec, so a reused or adopted claim that merely has another
+ * class stays as it is. The operator sees such a change by comparing the spec with the claim
+ * templates. Those templates will be replaced, so it records the change on the claims.
  */
 export const markMoves: Rule = ({ observed }) => {
   if (!isTemplateOld(observed, 'storageClassName')) return undefined
   for (const claim of observed.claims) {
     const isDue = claimsOf(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
     if (!isDue || isMoving(observed, claim)) continue
-    // Keep earlier marks, because the user may change the spec during a move and then change it
-    // back to the templates' class.
+    // Keep the classes that the annotation already lists. During a move, the user may change the
+    // spec again, and then change it back to the class that the claim templates have.
     const marks = [claim.annotations?.[Annotation.movesTo] ?? [], wantedClasses(observed)].flat()
     const message = `claim ${claim.name} will be replaced: the StorageClass has changed`
     const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, message)
@@ -70,9 +71,10 @@ function annotating(
 }
 
 /**
- * Recreates the StatefulSet with new claim templates, because those are immutable. This doesn't
- * wait for a new voter to start, because the class in the old template may be the reason why it
- * doesn't. Values that the API server has refused on a claim never reach the templates.
+ * Recreates the StatefulSet with new claim templates, because those are immutable. The rule doesn't
+ * wait for a new voter to start, because the StorageClass in the old template may be what keeps
+ * that voter from starting. If the API server refuses a value on an existing claim, the value isn't
+ * put into the templates either.
  */
 export const renewClaimTemplates: Rule = world => {
   const { observed, desired, gate } = world

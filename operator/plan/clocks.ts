@@ -3,7 +3,10 @@ import { parseTime } from '../api/time.ts'
 import type { Condition } from '../api/types.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 
-/** A timestamp this far in the future comes from a clock that differs from the operator's. */
+/**
+ * If a timestamp is at least this far in the future, we assume that the clock which produced it
+ * disagrees with the operator's clock.
+ */
 const CLOCKS_DIFFER_MS = 60_000
 
 /**
@@ -17,9 +20,9 @@ export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod
 }
 
 /**
- * How long the first pod with a new template has been ready. If the clock of the pod's node is too
- * far ahead, this uses the time since the operator first saw outdated pods instead, which is
- * slightly longer.
+ * Returns how long the canary, the first pod with a new template, has been ready. If the clock of
+ * the pod's node is too far ahead, the pod's timestamps are useless. The result is then the time
+ * since the operator first saw outdated pods, which is slightly longer.
  */
 export function canaryMs(observed: Observed, { changedMs }: ObservedPod): number {
   const { nowMs } = observed
@@ -40,16 +43,17 @@ export function ageMs({ nowMs }: Observed, condition: Condition | undefined): nu
 }
 
 /**
- * How long ago a time in a status was. It returns the absolute difference, because an operator with
- * a different clock may have written a time that is far in the future.
+ * Returns how much time has passed since `time`, which comes from a status. The result is never
+ * negative: an operator with a different clock may have written a time far in the future, and then
+ * the distance to that time is returned.
  */
 export function elapsedMs({ nowMs }: Observed, time: string): number {
   return Math.abs(nowMs - (parseTime(time) ?? 0))
 }
 
 /**
- * The latest time that the operator's clock or any pod's timestamps show. No node's clock should be
- * far ahead of it.
+ * Returns the latest of the operator's current time and the timestamps of all pods. This estimates
+ * the time on the node whose clock is furthest ahead.
  */
 export function latestMs({ nowMs, pods }: Observed): number {
   return Math.max(nowMs, ...pods.map(pod => pod.changedMs))

@@ -1,6 +1,6 @@
 /**
- * Computes the status conditions. Each condition is a question that every reconciliation answers
- * from its observation.
+ * Computes the status conditions. Every reconciliation works out each condition again from what it
+ * has observed.
  */
 
 import { votersOf } from '../../lib/wire/config-string.ts'
@@ -74,8 +74,8 @@ export interface StepFailure {
 const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
 
 /**
- * The message for a settled ensemble. With `update.strategy: OnDelete`, it may be settled although
- * members are outdated.
+ * Returns the message for a settled ensemble. With `update.strategy: OnDelete`, an ensemble can be
+ * settled although some members still run an outdated pod template.
  */
 export function settledText(observed: Observed): string {
   if (isStopped(observed)) return STOPPED_TEXT
@@ -230,7 +230,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         )
   },
   MemoryShort: ({ pods }) => {
-    // Prefer the leader's report, because the leader knows which voter has the least memory.
+    // If several members are short of memory, show the leader's report, because the leader knows
+    // which voter has the least memory.
     const short = pods.filter(({ answer }) => answer?.memoryProblem !== undefined)
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
@@ -306,7 +307,8 @@ function absentMembers(observed: Observed): Finding | undefined {
 }
 
 /**
- * How long a crash counts as recent. This is longer than the kubelet's pause between two restarts.
+ * How long a crash counts as recent. This is longer than the kubelet's pause between two restarts,
+ * so a pod in a crash loop always has a recent crash.
  */
 const CRASH_MS = 600_000
 
@@ -319,8 +321,8 @@ function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): b
 }
 
 /**
- * Whether the cluster as a whole has been unready for long. One missed answer from a member doesn't
- * count.
+ * Whether the cluster has been unready for longer than the progress deadline. Waiting that long
+ * keeps one missed answer from a member from being reported as a problem.
  */
 function isUnreadyForLong(observed: Observed): boolean {
   const ready = lastCondition(observed, 'Ready')
@@ -409,8 +411,9 @@ export function findings(
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
-    // A skipped step may be refused for a long time, so add its error to any other problem instead
-    // of replacing it. A split is also always reported first.
+    // A skipped step may keep failing for a long time, and its error must not hide other problems.
+    // So append the error to the message of any other problem. Do the same if the ensemble has
+    // split, because a split is always reported first.
     const isSecondary = failure.isSkipped === true || observed.split !== undefined
     const other = isSecondary ? found.get('Degraded') : undefined
     found.set(

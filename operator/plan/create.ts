@@ -1,4 +1,4 @@
-/** Creates an ensemble and the objects around it. */
+/** Creates an ensemble and the Kubernetes objects that it needs. */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -135,8 +135,8 @@ export const voterSet: Rule = ({ observed, desired }) => {
   if (set?.isDeleting === true)
     return wait('SetDeleting', `StatefulSet ${set.name} is being deleted`)
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
-  // After a stop, also count the disks, because the stored list of servers may lack the voter that
-  // joined last.
+  // After the cluster was stopped, the StatefulSet has zero replicas. `firstReplicas` then also
+  // counts the disks, because the stored list of servers may lack the voter that joined last.
   const replicas =
     set === undefined
       ? firstReplicas(observed)
@@ -162,9 +162,10 @@ export const voterSet: Rule = ({ observed, desired }) => {
 }
 
 /**
- * The number of replicas for a new StatefulSet. If disks or pods already exist, it is the earlier
- * number of voters, whatever the spec says. If pods are running, their configuration counts too,
- * because it still lists a voter whose pod and disk are both missing.
+ * Returns the number of replicas for a new StatefulSet. If disks or pods already exist, the result
+ * is the number of voters that the ensemble had before, whatever the spec says. If pods are
+ * running, the ensemble's configuration is consulted too, because it is the only record of a voter
+ * whose pod and disk are both missing.
  */
 function firstReplicas(observed: Observed): number {
   const pods = voterPods(observed)
@@ -180,8 +181,8 @@ function firstReplicas(observed: Observed): number {
 
 /**
  * The ordinals of the voters whose pods must exist, even if a user has scaled the StatefulSet down.
- * Without a leader, the stored list of servers may name voters that never started. Those are left
- * out, and are recognized by having no disk.
+ * Without a leader, the stored list of servers may name voters that never started. Such voters have
+ * no disk, and are left out.
  */
 function knownOrdinals(observed: Observed): readonly number[] {
   const ordinals = votingOrdinals(observed)
@@ -192,8 +193,9 @@ function knownOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * The ordinals of the committed voters. A voter whose id is outside the StatefulSet's range is left
- * out. An administrator has added it, and the operator will remove it.
+ * Returns the pod ordinals of the voters in the committed configuration. A voter whose id is
+ * outside the StatefulSet's range is left out, because it was added by an administrator and the
+ * operator will remove it.
  */
 function votingOrdinals(observed: Observed): readonly number[] {
   const ordinals = knownVoters(observed).map(member => member.id - voterId(observed.cluster, 0))
@@ -201,10 +203,10 @@ function votingOrdinals(observed: Observed): readonly number[] {
 }
 
 /**
- * Waits for the first quorum, and then marks the ensemble as created. Until then, the creation may
- * start over, because no client has had access. A quorum would be enough to elect a leader, but the
- * operator waits for all voters. A member that missed the first start would have to join like a new
- * one.
+ * Waits for the first quorum, and then marks the ensemble as created. Until then, the operator may
+ * discard the ensemble and start over, because no client has had access. A majority would be enough
+ * to elect a leader, but the operator waits for all voters, because a voter that missed the first
+ * start would have to join later like a new member.
  */
 export const firstQuorum: Rule = ({ observed }) => {
   if (isInitialized(observed)) return undefined
@@ -258,7 +260,7 @@ export const markSet: Rule = ({ observed }) => {
   return { step: 'markInitialized', claims: [], set, message }
 }
 
-/** Clients get access once the ensemble exists. */
+/** Creates the objects through which clients reach the ensemble, as soon as the ensemble exists. */
 export const admitClients: Rule = ({ observed, desired }) => {
   const step = applyOutdated(observed, desired.later)
   if (step !== undefined) return step

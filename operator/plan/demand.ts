@@ -101,15 +101,17 @@ export function hasHotClient(load: MemberLoad): boolean {
 export interface Demand {
   readonly pods: readonly ObservedPod[]
   readonly percent: number
-  /** The part of `percent` that further observers would not reduce. */
+  /**
+   * The part of the utilization (`percent`) that writes cause. Adding observers wouldn't reduce it.
+   */
   readonly writePercent: number
 }
 
 /**
- * Returns the load of the busiest StatefulSet, or undefined if no member reports its load. A mean
- * over all members could hide that the voters are saturated, because every member gets about as
- * many clients, but voters and pools may have different CPU limits. A member whose load comes
- * mostly from one client counts with at most `hotPercent`.
+ * Returns the mean load of the busiest StatefulSet, or undefined if no member reports its load.
+ * Every member gets about as many clients, but voters and pools may have different CPU limits. A
+ * mean over all members could therefore hide that the voters are saturated. If a member's load
+ * comes mostly from one client, its utilization is capped at `hotPercent`.
  */
 export function demandOf(
   all: readonly ObservedPod[],
@@ -137,8 +139,8 @@ export function demandOf(
 }
 
 /**
- * Whether utilization exceeds its target by more than a tenth, the tolerance of a
- * HorizontalPodAutoscaler.
+ * Whether the utilization is more than 10 % above its target. A HorizontalPodAutoscaler has the
+ * same tolerance.
  */
 export function exceeds(percent: number, target: number | undefined): boolean {
   return target !== undefined && percent > target * 1.1

@@ -7,7 +7,8 @@ import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { joinerOf, type Rule, refused, voterPods } from './world.ts'
 
 /**
- * The number of snapshots that must fit, because a new one is written before an old one is deleted.
+ * How many snapshots must fit on the disk. One isn't enough, because a member writes a new snapshot
+ * before it deletes an old one.
  */
 const SNAPSHOTS = 2
 /**
@@ -39,8 +40,8 @@ export function spaceShortage(
 }
 
 /**
- * Reports a joining member that lacks disk space. It runs after the rules that may provide space by
- * growing a claim or restarting a member.
+ * Reports a joining member that lacks disk space. This rule runs after the rules that could solve
+ * the shortage by growing a claim or restarting a member.
  */
 export const reportLittleRoom: Rule = ({ observed }) => {
   const joiner = joinerOf(observed)

@@ -1,6 +1,7 @@
 /**
- * Moves the clients of observers away before a scale-down stops them, regardless of which
- * autoscaler or user asked for it. `status.drain` of the pool is the only state.
+ * Before a scale-down stops observers, moves their clients to other members. This happens
+ * regardless of which autoscaler or user asked for the scale-down. All state is kept in the pool's
+ * `status.drain`.
  */
 import { ROUND_CONNECTIONS_MAX } from '../../lib/base/rebalance.ts'
 import type { ZkObservers } from '../api/objects.ts'
@@ -13,7 +14,10 @@ import type { PodShed } from './steps.ts'
 
 export interface Drain {
   readonly status: DrainStatus
-  /** The requests to close connections in this round. `status` already counts this round. */
+  /**
+   * The requests that tell members to close connections in this round. The round is already
+   * included in the count of rounds in `status`.
+   */
   readonly sheds?: readonly PodShed[]
   readonly isActive?: boolean
 }
@@ -40,8 +44,9 @@ export function leavingPods(observed: Observed, pool: ZkObservers): readonly Obs
 }
 
 /**
- * The leaving pods that can be drained. A member that reports no load is too old to make itself
- * unready, which would take it out of its Services, so it is stopped without a drain.
+ * Returns the pods that a scale-down removes and that can be drained first. A member that reports
+ * no load runs an old version, which can't make itself unready to leave its Services. Such a member
+ * is stopped without a drain.
  */
 function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(

@@ -1,4 +1,7 @@
-/** Derives the facts that the manifests depend on. */
+/**
+ * Derives from the observation what the manifests depend on besides the spec, such as the list of
+ * servers and the current stage of TLS.
+ */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { printDynamicFile } from '../../lib/wire/config-string.ts'
@@ -31,8 +34,9 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
   return {
-    // Replace the spec's client TLS with the settings that can be used now, so that all objects for
-    // clients, including Services, follow them.
+    // Replace the spec's client TLS settings with those that pods can use now, which differ while a
+    // Secret is missing. All objects for clients, including Services, are then built from the
+    // usable settings.
     cluster: { ...cluster, spec: { ...spec, ...(clients && { tls: { ...tls, clients } }) } },
     pools: poolsWithIds(observed),
     settings,
@@ -45,8 +49,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   const held = heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
-    // A restored ensemble doesn't get this permission, because a voter that starts with an empty
-    // disk there has lost its data.
+    // Members of a restored ensemble are never allowed to start with an empty disk, because there
+    // an empty disk means that the voter has lost its data.
     firstStartUntil:
       isInitialized(observed) || isRestoring(observed) || observed.migration !== undefined
         ? undefined
@@ -82,9 +86,10 @@ function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
 }
 
 /**
- * The disks that already existed when this ZkCluster was created. If they are copies from another
- * cluster, their members form a separate ensemble (node/config/pod.ts). A disk that appears later
- * isn't listed, because the ensemble exists by then and its member must not form another.
+ * Returns the disks that already existed when this ZkCluster was created. If they are copies of
+ * another cluster's disks, their members form a separate ensemble (node/config/pod.ts). A disk that
+ * appears later isn't listed: by then the ensemble exists, and the disk's member must not form a
+ * second one.
  */
 function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   const isFirst = !hasOwnStartList(observed)
@@ -104,8 +109,9 @@ function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap
 }
 
 /**
- * The time until which members may start with an empty disk. They compare it with their own clocks.
- * It is extended only once half of the period has passed, so that the ConfigMap rarely changes.
+ * Returns the deadline until which members may start with an empty disk. Members compare the
+ * deadline with their own clocks. The operator extends it only once half of the period has passed,
+ * so that the ConfigMap rarely changes.
  */
 function firstStartUntil(observed: Observed): number {
   const { firstStartUntil: before } = observed
@@ -124,7 +130,8 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
   const { cluster } = observed
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
-  // A user may have changed the template, for example with `kubectl rollout undo`.
+  // Ignore the template's image if a user has edited the template, for example with `kubectl
+  // rollout undo`, and there are pods to look at instead.
   const template = set?.isEdited === true && pods.length > 0 ? undefined : set?.image
   // A single voter has no pod for a moment whenever it restarts. Then only the template shows what
   // the voters ran.
@@ -134,8 +141,8 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
   const isNewer = (image: string | undefined): image is string =>
     image !== undefined && isOlder(wanted, image)
   if (!running.every(isNewer)) return undefined
-  // Include the template's image, which may already be held, because a member that runs it may have
-  // no pod right now.
+  // Also consider the template's image. It may be the image that an earlier reconciliation chose to
+  // keep, and the member that runs it may have no pod right now.
   return [template, ...running]
     .filter(isNewer)
     .reduce((oldest, image) => (isOlder(image, oldest) ? image : oldest))
@@ -159,8 +166,8 @@ function startList(observed: Observed, settings: OperatorSettings): string {
     // A list that was copied from another cluster has that cluster's host names, so replace them.
     const hosts = new RegExp(`\\.${names.headless(cluster.meta.name)}\\.[^:]+`, 'g')
     const lines = observed.startList.replace(hosts, `.${domain}`).split('\n')
-    // If the original cluster was migrating, its list also has old members, which the copy must not
-    // contact.
+    // If the original cluster was being migrated, its list also names members of the old ensemble.
+    // Drop those, because the copy must not contact them.
     const own = lines.filter(line => isOwnLine(line, cluster))
     if (own.length > 0) return own.join('\n')
   }

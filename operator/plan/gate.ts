@@ -1,6 +1,7 @@
 /**
- * The gate is the check that precedes every change of the ensemble. It is open if the ensemble is
- * settled. The check uses fresh answers from the members, because a pod that is ready may still
+ * The gate is the check that the operator makes before every change of the ensemble. The gate is
+ * "open", and allows a change, if the ensemble is settled: it has a stable leader and its voters
+ * are in sync. The check uses fresh answers from the members, because a pod that is ready may still
  * lack transactions.
  */
 
@@ -79,8 +80,8 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
 }
 
 /**
- * Returns the serving leader, or undefined if there is none or more than one. Stray leaders, which
- * the committed voters didn't choose, are ignored.
+ * Returns the serving leader, or undefined if there is none or more than one. A leader that the
+ * voters of the committed configuration didn't elect (a "stray" leader) is ignored.
  */
 export function servingLeader(observed: Observed): Leader | undefined {
   const found = allMembers(observed).flatMap(pod => {
@@ -94,9 +95,10 @@ export function servingLeader(observed: Observed): Leader | undefined {
 }
 
 /**
- * How many voters are in sync with the leader. The leader of an old ensemble may not allow `mntr`,
- * so in that case this counts the voters that report being followers. That leader checks its
- * followers itself before it accepts a reconfiguration.
+ * Returns how many voters are in sync with the leader. In a migration, the old ensemble's leader
+ * may not allow `mntr`. In that case, this counts the voters that say that they are followers,
+ * which is enough because the old leader checks its followers itself before it accepts a
+ * reconfiguration.
  */
 export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
   if (old === undefined) return answer.leader?.syncedFollowers

@@ -22,8 +22,8 @@ export const join: Rule = ({ observed, desired, gate }) => {
   const { leader, voters } = gate
   const message = unsyncedReason(observed, joiner, leader)
   if (message !== undefined) return wait('MemberSyncing', message)
-  // Leave this to other rules, which may provide disk space. If none does, `reportLittleRoom`
-  // reports the shortage.
+  // The new member lacks disk space, so it must not get a vote yet. Later rules may provide the
+  // space. If none does, `reportLittleRoom` reports the shortage.
   if (spaceShortage(observed, joiner) !== undefined) return undefined
   const claims = claimsOf(observed, joiner.ordinal)
   if (claims.length < claimedVolumes(observed.cluster.spec).length) {
@@ -45,8 +45,9 @@ export const join: Rule = ({ observed, desired, gate }) => {
 }
 
 /**
- * Returns why a pod doesn't count as synchronised. Both the member and the leader must confirm that
- * it is, except that an old ensemble's leader isn't asked.
+ * Returns why a pod doesn't count as synchronised. Normally both the member and the leader must
+ * confirm that the member is in sync. If the leader belongs to the old ensemble of a migration,
+ * only the member is asked.
  */
 function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
   const { name, answer } = pod
@@ -57,7 +58,10 @@ function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): s
   return isFresh(observed, pod) ? `${name} synced only moments ago` : undefined
 }
 
-/** How many non-voting members with this member's role the leader counts as synchronised. */
+/**
+ * Returns how many non-voting members the leader reports as synchronised. It counts observers if
+ * the given member is an observer, and non-voting followers otherwise.
+ */
 function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): number {
   if (leader === undefined) return 0
   return role === 'observer' ? leader.syncedObservers : leader.syncedNonVotingFollowers

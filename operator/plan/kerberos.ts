@@ -1,6 +1,6 @@
 /**
- * Switches Kerberos on or off. That takes one round of restarts for clients, and three for Kerberos
- * between members.
+ * Switches Kerberos on or off. Switching it for clients takes one rolling restart. Switching it
+ * between members takes three.
  */
 import { KERBEROS_STAGES, type KerberosSetup } from '../api/kerberos-setup.ts'
 import type { Observed, PodSetup } from '../ports/observed.ts'
@@ -34,8 +34,8 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const isHeld = !isNew && missingSecret(observed, keytabSecrets(spec)) !== undefined
   const wanted = isHeld ? setups[0]?.kerberos : spec
   const principal = (isNew ? wanted : used)?.members?.principal ?? wanted?.members?.principal
-  // To change the principal, members first turn off Kerberos between them, and keep the old keytab
-  // until that is done.
+  // To change their principal, members first turn off Kerberos between them. They keep the old
+  // keytab until Kerberos between them is completely off.
   const isKept = wanted?.members?.principal === principal
   const rank = rankAfter(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
   const stage = KERBEROS_STAGES[rank - 1]
@@ -52,8 +52,8 @@ const STAGE_TEXTS = {
 } as const
 
 /**
- * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
- * doesn't change.
+ * Describes the Kerberos stage that a restart brings, as a clause to append to the message about
+ * that restart. The clause starts with a comma, and is empty if the stage doesn't change.
  */
 export function kerberosRoundText(
   before: KerberosSetup | undefined,
@@ -63,7 +63,10 @@ export function kerberosRoundText(
   return stage === (before?.members?.stage ?? 'off') ? '' : `, with which ${STAGE_TEXTS[stage]}`
 }
 
-/** Reports orphaned observers that hold up the switch, as `reportOldObservers` does for TLS. */
+/**
+ * Reports observers that hold up the switch to or from Kerberos because their ZkObservers was
+ * deleted without its pods. `reportOldObservers` does the same for TLS.
+ */
 export const reportObserversWithoutKerberos: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
   const text = STAGE_TEXTS[facts.kerberos?.members?.stage ?? 'off']

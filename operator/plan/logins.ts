@@ -1,6 +1,7 @@
 /**
- * Reports whether all members have the current users and passwords. This is a condition of the
- * ZkCluster, because a deleted ZkUser has no status that could show that a member still accepts it.
+ * Reports whether all members have the current users and passwords. The report is a condition of
+ * the ZkCluster and not of each ZkUser. A member may still accept a user whose ZkUser was deleted,
+ * and then no ZkUser is left to show the problem.
  */
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { ageMs, lastCondition } from './clocks.ts'
@@ -23,7 +24,8 @@ export function loginsFinding(observed: Observed): Finding | undefined {
     const users = listed(deletedUsers)
     return no('Paused', `deleted ZkUsers can still log in while spec.paused is true: ${users}`)
   }
-  // A member that reports no revision doesn't use these passwords at all.
+  // Skip members that report no revision of the logins, because they don't use these passwords at
+  // all.
   const behind = observed.pods.filter(
     ({ answer }) => (answer?.loginRevision ?? revision) < revision,
   )
@@ -31,7 +33,8 @@ export function loginsFinding(observed: Observed): Finding | undefined {
     const text = `members may still accept deleted users and replaced passwords: ${namesOf(behind)}`
     return no(isOverdue(observed) ? 'LoginsOutdated' : 'Delivering', text)
   }
-  // A member that isn't ready serves no clients, and reports its revision when it is back.
+  // Only a ready member that doesn't answer is a concern. An unready member serves no clients, and
+  // will report its revision of the logins when it is back.
   const unheard = observed.pods.filter(({ isReady, answer }) => isReady && answer === undefined)
   return unheard.length > 0
     ? unknown('MembersUnheard', `members do not report their users: ${namesOf(unheard)}`)
@@ -39,8 +42,8 @@ export function loginsFinding(observed: Observed): Finding | undefined {
 }
 
 /**
- * Reports logins that are overdue on some members. Changing users is routine, so a normal delay
- * doesn't affect Ready or Degraded.
+ * Reports members that are taking too long to load changed logins. Changing users is routine, so a
+ * normal delay doesn't affect the conditions Ready and Degraded.
  */
 export const reportOutdatedLogins: Rule = ({ observed }) => {
   const finding = loginsFinding(observed)

@@ -1,4 +1,7 @@
-/** A Service for each member, for clients outside Kubernetes, and the resulting addresses. */
+/**
+ * Manages a Service for each member, through which clients outside Kubernetes connect, and computes
+ * the addresses of those Services.
+ */
 import type { Manifest } from '../api/manifest.ts'
 import type { MemberServices } from '../api/types.ts'
 import type { Desired } from '../desired/desired.ts'

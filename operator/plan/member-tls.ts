@@ -28,8 +28,9 @@ function rankOf(tls: MemberTls | undefined): Rank {
 }
 
 /**
- * The TLS that members should use. The old members of a migration can't trust the operator's CA, so
- * managed TLS begins only after the migration.
+ * Returns the TLS that members should use with each other. In a migration, the old ensemble's
+ * members can't trust the operator's CA, so certificates that the operator manages are used only
+ * after the migration.
  */
 function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
   const members = cluster.spec.tls?.members
@@ -42,8 +43,9 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
   const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
-  // Keep the Secret that is in use. While switching back to plaintext, the spec names none. If it
-  // names a different one, that Secret's CAs may not trust the current certificates.
+  // Prefer the Secret that pods already use to the one in the spec. During a switch back to
+  // plaintext, the spec names no Secret. And if the spec names a different Secret, the CAs in that
+  // Secret may not trust the members' current certificates.
   const used = seen.find(each => each !== undefined)?.secretName
   const secretName = isNew ? (members?.secretName ?? used) : (used ?? members?.secretName)
   if (secretName === undefined) return undefined
@@ -53,8 +55,8 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
 }
 
 /**
- * The settings of all templates and pods that new pods must be compatible with. Terminating pods
- * don't count. A recreated cluster may find many of those.
+ * The settings of all templates and pods that new pods must be compatible with. Terminating pods,
+ * of which a recreated cluster may find many, are left out.
  */
 export function setupsInUse(observed: Observed): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
@@ -89,8 +91,9 @@ function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
 }
 
 /**
- * Whether the cluster has a single member, both now and in the spec. Such a member skips the
- * stages, because it talks to no other member and each restart is an outage.
+ * Whether the cluster has a single member, both now and in the spec. A single member goes straight
+ * to the final stage, because it has no other member to stay compatible with, and each of its
+ * restarts is an outage.
  */
 function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
   const present = [...sets.values()].reduce((sum, set) => sum + set.replicas, 0)
@@ -99,8 +102,9 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
 }
 
 /**
- * The stage to reach. If the Secret is missing, members keep what they use now, plaintext or TLS.
- * To change the Secret, they first return to plaintext.
+ * Returns the stage that the switch should end at. If the Secret is missing, members keep what they
+ * use now, whether plaintext or TLS. To change to another Secret, members first return to
+ * plaintext.
  */
 function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
   const members = wantedTls(observed)
@@ -118,8 +122,8 @@ const STAGE_TEXTS: Readonly<Record<MemberTls['stage'] | 'plaintext', string>> = 
 }
 
 /**
- * Describes this round's stage as a clause that starts with a comma. It is empty if the stage
- * doesn't change.
+ * Describes the TLS stage that a restart brings, as a clause to append to the message about that
+ * restart. The clause starts with a comma, and is empty if the stage doesn't change.
  */
 export function roundText(before: MemberTls | undefined, next: MemberTls | undefined): string {
   const stage = next?.stage ?? 'plaintext'
@@ -127,9 +131,9 @@ export function roundText(before: MemberTls | undefined, next: MemberTls | undef
 }
 
 /**
- * Reports observers that hold up the switch because they have outlived their ZkObservers (kubectl
- * delete --cascade=orphan). The operator doesn't restart them, so the next round never begins.
- * Without this report, the switch would look finished.
+ * Reports observers that hold up the switch of TLS because their ZkObservers was deleted without
+ * its pods (kubectl delete --cascade=orphan). The operator doesn't restart such observers, so the
+ * next stage never begins. Without this report, the switch would look finished.
  */
 export const reportOldObservers: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
@@ -168,8 +172,8 @@ function nextRank(
 ): Rank {
   if (seen.length === 0) return goal
   const [least, most] = [Math.min(...seen), Math.max(...seen)]
-  // Stages can only be this far apart if a user has changed a template, for example with
-  // `kubectl rollout undo`. Return to the stage that most voters have.
+  // Members are more than one stage apart only if a user has changed a template, for example with
+  // `kubectl rollout undo`. In that case, return to the stage that most voters have.
   if (most - least > 1) return voters.toSorted((a, b) => a - b)[voters.length >> 1] ?? goal
   if (most > least) return goal >= most ? most : least
   return goal === least || !isSettled() ? least : least + Math.sign(goal - least)

@@ -46,8 +46,9 @@ export const beginMove: Rule = ({ observed, gate }) => {
 
 /**
  * Replaces the claims and the pod of a member that has left the configuration. The claim for
- * transaction logs is deleted first. A member erases its data if its log volume is lost, but it
- * doesn't erase its logs if its data volume is lost.
+ * transaction logs is deleted first, because of what the member does if it starts with only one of
+ * its old volumes. Without its log volume, it erases its data too. Without its data volume, it
+ * would keep its old transaction logs.
  */
 export const finishMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled) return undefined
@@ -82,7 +83,10 @@ export const finishMove: Rule = ({ observed, gate }) => {
   return undefined
 }
 
-/** Reports why a move hasn't begun. It runs after `beginMove`. */
+/**
+ * Reports why voters haven't begun to move to another StorageClass. This rule runs after
+ * `beginMove`.
+ */
 export const reportHeldMove: Rule = ({ observed }) => {
   const { missingClass, cluster } = observed
   const due = voterPods(observed).filter(pod => oldClaims(observed, pod.ordinal).length > 0)

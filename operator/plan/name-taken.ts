@@ -1,6 +1,7 @@
 /**
- * Stops if an object has a name that the cluster needs but belongs to something else. Applying our
- * manifest would take that object over, and deleting the cluster would then delete it.
+ * Stops the reconciliation if the cluster needs the name of an object that belongs to something
+ * else. Applying our manifest would take that object over, and deleting the cluster would then
+ * delete it.
  */
 import { KINDS } from '../api/kinds.ts'
 import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
@@ -27,8 +28,9 @@ export const nameTaken: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Reports the remaining name conflicts. It runs among the last rules, so that a conflict over a
- * Service or pool that a user adds to a running ensemble doesn't delay the repair of a voter.
+ * Reports name conflicts over objects that voters don't need in order to start. This is one of the
+ * last rules, so that a conflict over a newly added Service or pool doesn't delay the repair of a
+ * voter.
  */
 export const otherNameTaken: Rule = ({ observed, desired }) =>
   reportTaken(observed, neededKeys(observed, desired), 'it is not changed')

@@ -6,9 +6,9 @@ import type { Footprint, Observed } from '../ports/observed.ts'
 export type Shortage = 'nodes' | 'quota'
 
 /**
- * Recognises a shortage in a pod's problem, which Kubernetes reports only as text. Other causes,
- * such as a taint or a storage quota, don't count, because stopping another pod wouldn't help with
- * them.
+ * Reads from a pod's error message whether the pod lacks room on the nodes or in a quota.
+ * Kubernetes reports this only as text. Other causes, such as a taint or a storage quota, don't
+ * count, because stopping another pod wouldn't help with them.
  */
 export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
   if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'
@@ -26,8 +26,8 @@ export function waitingForRoom(observed: Observed, set: string): readonly string
   const length = observed.sets.get(set)?.replicas ?? 0
   const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
   const isWaiting = (name: string): boolean => shortageIn(problemOf(observed, name)) !== undefined
-  // The StatefulSet controller stops at the first pod that is refused, so the missing pods after it
-  // have no event, but are waiting too.
+  // The StatefulSet controller stops creating pods at the first one that is refused. Missing pods
+  // with higher ordinals therefore have no event of their own, but they count as waiting too.
   const missing = all.filter(name => !observed.pods.some(pod => pod.name === name))
   const refused = missing.filter((_, i) => missing.slice(0, i).some(isWaiting))
   return all.filter(name => isWaiting(name) || refused.includes(name))
@@ -47,7 +47,7 @@ export function expectedReplicas(observed: Observed, pool: ZkObservers): number 
   return Math.max(fixedReplicas(pool), pool.spec.replicas - waiting.length)
 }
 
-/** Whether a new pod can run in the room that an old one leaves. */
+/** Whether a new pod is sure to fit into the resources that become free when the old pod stops. */
 export function fitsInPlaceOf(next: Footprint | undefined, old: Footprint | undefined): boolean {
   if (next === undefined || next.nodeChoice !== old?.nodeChoice) return false
   return [...next.amounts].every(([key, amount]) => amount <= (old.amounts.get(key) ?? 0))

@@ -59,7 +59,8 @@ export const pools: Rule = ({ observed, desired }) => {
       roomLimit(observed, names.pool(name)),
     )
     const wanted = pool.set(replicas)
-    // The applied hash does not show that a user has scaled the set itself.
+    // Compare the replicas directly. If a user has scaled the StatefulSet by hand, the hash of the
+    // last applied manifest is unchanged and wouldn't reveal that.
     const isScaled = set !== undefined && set.replicas !== replicas
     const objects = isScaled
       ? [...outdatedManifests(observed, pool.objects), ...applicable(observed, [wanted])]
@@ -85,8 +86,8 @@ const TRANSFER_BYTES: number = 64 * 2 ** 20
 /** How many observers may start at once, given that each fetches the whole tree from the leader. */
 function allowedStarts(observed: Observed, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
-  // Assume that a leader that doesn't answer is busy. The tree's size can also come from a
-  // follower.
+  // If the leader doesn't answer, assume that it is busy. The size of the tree may still be known
+  // then, because followers report it too.
   const isBusy = (load?.utilizationPercent ?? 100) >= BUSY_LEADER_PERCENT
   const treeBytes = Math.max(1, ...observed.pods.map(pod => pod.answer?.load?.treeBytes ?? 0))
   if (!isBusy) return Number.POSITIVE_INFINITY
@@ -107,7 +108,8 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
   if (spec.replicas >= now) {
     return Math.min(spec.replicas, now + allowedStarts(observed, names.pool(meta.name), now))
   }
-  // Without a leader, the configuration is unknown.
+  // Without a leader, we can't tell which observers are still in the configuration, so don't remove
+  // any pods.
   if (observed.committed === undefined) return now
   let last = Math.min(now, keptReplicas(observed, pool.resource))
   for (let ordinal = last; ordinal < now; ordinal++) {
@@ -135,7 +137,8 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
       const name = podName(names.pool(meta.name), ordinal)
       const pod = observed.pods.find(each => each.name === name)
       const host = `${name}.${domain}`
-      // A deleted pool may have left entries under ids that the next pool reuses.
+      // Compare the host as well as the id. A deleted pool may have left entries in the
+      // configuration, under ids that this pool now reuses.
       const isNamed = committedMember(observed, id)?.addresses.some(each => each.host === host)
       if (isNamed !== true && pod?.answer?.isServing === true) {
         joining.push(serverLine(id, host, 'observer'))
@@ -144,12 +147,13 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   }
   const leaving = gate.committed.members
     .filter(member => isPoolId(member.id) && !wanted.has(member.id))
-    // Keep the voters. With `spec.firstId`, their ids may lie in a block of pool ids, which no pool
-    // then gets.
+    // Never remove a voter here. With `spec.firstId`, the voters' ids may lie in a range that is
+    // normally used for pools. No pool gets that range then.
     .filter(member => !isOfVoterSet(observed, member.id))
     .filter(member => {
-      // Keep the entry while the pod has an outdated template. An observer that started with
-      // Dynamic membership would become a follower if its entry were removed.
+      // Keep the observer in the configuration while its pod has an outdated template. The pod may
+      // have started with `Dynamic` membership, and would then become a follower if its entry were
+      // removed.
       const pod = observed.pods.find(each => each.id === member.id)
       return pod === undefined || !isStale(observed, pod)
     })

@@ -8,17 +8,17 @@ import { isOlder } from './versions.ts'
 import { listed, type Rule, refused } from './world.ts'
 
 /**
- * The version that we use for a development build that also called itself 0.2.0, but lacks some
- * fields of that release.
+ * One development build called itself 0.2.0, but lacks some fields of that release. We treat that
+ * build as having this version.
  */
 const EARLY_0_2 = '0.1.99'
 
 type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
 
 /**
- * For each version of the members' image, the spec fields that it was the first to support, with
- * their values. The archiver runs that image too. Fields that only affect Kubernetes objects don't
- * belong here.
+ * Maps each version of the members' image to a function that reads the spec fields which that
+ * version introduced. The archiver runs that image too. Fields that only affect Kubernetes objects
+ * don't belong here.
  */
 const NEEDS: Readonly<Record<string, Fields>> = {
   [EARLY_0_2]: ({ cluster: { spec }, migration }) => ({

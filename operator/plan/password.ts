@@ -19,8 +19,8 @@ export function whenPasswordKnown(rule: Rule): Rule {
 /**
  * Reports a deadlock over the password. The leader learns the new password only by restarting, but
  * restarts wait until every voter is settled, and a broken voter can't be removed without the
- * password. While that voter is down, restarting the leader may cost the quorum, so an
- * administrator must decide when to do it.
+ * password. If the leader restarts while that voter is down, the ensemble may lose its quorum, so
+ * an administrator must decide when to do it.
  */
 export const passwordNeeded: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
@@ -48,7 +48,8 @@ export const passwordUnknown: Rule = ({ observed }) => {
 
 function unknownPasswordReason(observed: Observed): string | undefined {
   const leader = servingLeader(observed)
-  // The operator logs in to an old ensemble's leader with separate credentials.
+  // The leader of a migration's old ensemble doesn't need this password, because the operator logs
+  // in to it with separate credentials.
   if (leader === undefined || leader.old !== undefined) return undefined
   if (leader.credentialsUid === observed.credentialsUid) return undefined
   const until = 'refuses reconfigurations until it restarts (delete its pod)'

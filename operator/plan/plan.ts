@@ -66,9 +66,9 @@ import {
 
 interface Options {
   /**
-   * Whether later rules may run if the API server refuses this rule's calls. Such a refusal can
-   * last until the spec changes, for example because a storage class can't expand or a port is
-   * taken.
+   * Whether later rules may run if the API server refuses this rule's calls. Without this, a
+   * lasting refusal would block all later rules. For example, if a storage class can't expand or a
+   * port is taken, the refusal can last until the spec changes.
    */
   readonly skippable?: (observed: Observed) => boolean
 }
@@ -85,8 +85,8 @@ function always(rule: Rule, options: Options = {}): Entry {
 }
 
 /**
- * Turns a rule off during a migration, because it assumes that every member belongs to this
- * cluster.
+ * Turns a rule off during a migration. Use it for rules which assume that every member belongs to
+ * this cluster.
  */
 function outsideMigration(rule: Rule, options: Options = {}): Entry {
   return { rule, runsInMigration: false, ...options }
@@ -147,8 +147,8 @@ const SERVE: Rules = {
 }
 
 /**
- * The rules that repair an ensemble. It may need them in order to become settled, so they can't
- * wait until it is.
+ * The rules that repair an ensemble. They don't wait for the ensemble to be settled, because a
+ * broken ensemble may never settle without them.
  */
 const REPAIR: Rules = {
   awaitRestoredVoters: always(awaitRestoredVoters),
@@ -170,8 +170,8 @@ const REPAIR: Rules = {
 }
 
 /**
- * The rules that wait for the cluster to settle. After them, no voter is starting or stopping, and
- * the gate is open.
+ * The rules that wait for the cluster to settle. Later rules can rely on no voter starting or
+ * stopping, and on the check in gate.ts having passed.
  */
 const SETTLE: Rules = {
   passwordNeeded: always(passwordNeeded),
@@ -257,8 +257,8 @@ export function plan(observed: Observed, desired: Desired, without: ReadonlySet<
 }
 
 /**
- * Notes in the step which of the operator's objects were edited, so that an event reports that the
- * edits are undone.
+ * If the step overwrites objects that a user has edited directly, lists those objects in the step.
+ * An event then tells the user that the edits are being undone.
  */
 function withEdits(observed: Observed, step: Step): Step {
   if (step.step !== 'apply') return step

@@ -1,7 +1,7 @@
 /**
- * Removes ConfigMaps with an old zoo.cfg that no pod mounts. It keeps those that a pod would mount
- * after `kubectl rollout undo`, because a voter may start from the rolled-back template before the
- * operator restores its own.
+ * Removes ConfigMaps with an old zoo.cfg that no pod mounts. ConfigMaps that a pod would mount
+ * after `kubectl rollout undo` are kept, because a voter may start from the rolled-back template
+ * before the operator has put its own template back.
  */
 import type { Rule } from './world.ts'
 

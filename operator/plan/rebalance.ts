@@ -19,18 +19,24 @@ import { isStale, voterPods } from './world.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
-  /** The requests to close connections in this round. `status` already counts this round. */
+  /**
+   * The requests that tell members to close connections in this round. The round is already
+   * included in the count of rounds in `status`.
+   */
   readonly sheds?: readonly PodShed[]
   /** True if the operator should count the connections again soon. */
   readonly isActive?: boolean
 }
 
 /**
- * The pause between rounds, with an extra second because times in a status are cut to whole
- * seconds.
+ * The pause between two rounds of rebalancing. It has an extra second, because the timestamps in a
+ * status are rounded down to whole seconds.
  */
 const PAUSE_MS = ROUND_PAUSE_MS + 1000
-/** While members are overloaded, a rebalancing that has ended begins again after this time. */
+/**
+ * If members are still overloaded this long after a rebalancing has ended, a new rebalancing
+ * begins.
+ */
 const RETRY_MS = 600_000
 const WAITING = 'Clients move when all members serve and the ensemble matches its spec.'
 const TOO_OLD = 'No client moves, because rebalanceExempt needs members of version 0.3.0 or later.'
@@ -86,8 +92,8 @@ function advance(
 ): Rebalancing {
   const { cluster, nowMs } = observed
   const { service } = group
-  // Include the time of the last change of readiness. A restarted container keeps its pod's uid,
-  // but the pod becomes ready again.
+  // Include the time at which each pod last became ready or unready, so that the hash also changes
+  // when a container restarts. The pod's uid stays the same in that case.
   const starts = pods.map(({ uid, changedMs }) => `${uid} ${changedMs}`)
   const base = { service, podsHash: textHash(starts.sort().join()), time: formatTime(nowMs) }
   const waiting = { ...base, state: 'Waiting', message: WAITING }

@@ -2,9 +2,10 @@
  * When the members can't tell whose data is right, an administrator chooses with `spec.recover`.
  *
  * That field must contain a token from the status, which is a hash of the state of the disks. A
- * recovery gives the chosen member a new identity, which changes the token. So the operator needs
- * no record of past recoveries, and can safely crash at any time. It also never acts on a decision
- * that was made about a different state of the disks.
+ * recovery gives the chosen member a new identity, which changes the token, so `spec.recover` no
+ * longer matches afterwards. So the operator needs no record of past recoveries, and can safely
+ * crash at any time. It also never acts on a decision that was made about a different state of the
+ * disks.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -55,9 +56,9 @@ export const recover: Rule = ({ observed }) => {
 }
 
 /**
- * The voters after a recovery. Only voters that are running and have data keep their vote, so that
- * a quorum exists at once. The others join again one by one. Returns undefined if the voters don't
- * change.
+ * Returns the voters that remain after a recovery, or undefined if the voters don't change. Only
+ * voters that are running and have data keep their vote, so that a quorum exists at once. The other
+ * members later join again one by one.
  */
 function votersAfter(member: Candidate, all: readonly Candidate[]): readonly PeerId[] | undefined {
   const { voters } = member.disk
@@ -99,8 +100,8 @@ interface Decision {
 }
 
 /**
- * Returns the decision that is needed. It is undefined if the ensemble serves, or will as soon as
- * its members run.
+ * Returns the decision that an administrator has to make about whose data to keep. Returns
+ * undefined if the ensemble serves clients, or will do so as soon as its members run.
  */
 export function neededDecision(observed: Observed): Decision | undefined {
   if (!canRecover(observed)) return undefined
@@ -125,8 +126,8 @@ export function neededDecision(observed: Observed): Decision | undefined {
 /** Names the voters that have lost their disks, if the remaining voters aren't a quorum. */
 function lostQuorum(observed: Observed): string | undefined {
   if (!hasClaims(observed)) return undefined
-  // After a recovery, use the voters on the recovered disk, because the stored list of servers
-  // names the former voters until a leader serves.
+  // After a recovery, take the list of voters from the recovered member's disk. The list in the
+  // ConfigMap still names the former voters, and is updated only once a leader serves.
   const [recovered] = candidates(observed)
     .filter(({ disk }) => disk.epochRecovered > 0)
     .toSorted((a, b) => b.disk.epochRecovered - a.disk.epochRecovered)
@@ -135,7 +136,8 @@ function lostQuorum(observed: Observed): string | undefined {
     const claims = observed.claims.filter(claim => claim.id === id)
     return claims.length === 0 || claims.some(isUnmarked)
   })
-  // A cluster that was recreated with existing disks doesn't know its voters yet.
+  // A cluster that was recreated with existing disks doesn't know its voters yet, so an empty list
+  // doesn't mean that the quorum is lost.
   if (voters.length === 0 || voters.length - lost.length >= quorumOf(voters.length))
     return undefined
   if (hasOldVoters(observed)) return 'the old voters are gone'
@@ -155,7 +157,8 @@ function choiceText(observed: Observed): string {
 
 /**
  * Whether two members have the same transaction history. The zxids of serving members aren't
- * compared, because they differ only by the writes in flight, unless the ensemble is split.
+ * compared. Unless the ensemble has split, those zxids differ only because of writes that are still
+ * in flight.
  */
 function hasSameHistory(a: Candidate, b: Candidate): boolean {
   return historyOf(a) === historyOf(b)
@@ -216,13 +219,13 @@ function candidates(observed: Observed): readonly Candidate[] {
 }
 
 /**
- * Computes the token for `spec.recover`. The writes of a serving ensemble don't change it. It
+ * Computes the token for `spec.recover`. Writes to a serving ensemble don't change the token. It
  * starts with a letter, so that YAML doesn't read it as a number.
  *
- * The disks can look the same again later, after members that were absent have served in between.
- * An old decision must not apply then, so the token ends with the ZkCluster's generation at the
- * time it was first offered. Setting `spec.recover` raises the generation, so an outdated token
- * never becomes valid again.
+ * An old decision must not apply a second time. That could happen if absent members come back,
+ * serve for a while and leave again, because the remaining disks may then look the same as before.
+ * So the token ends with the generation that the ZkCluster had when the token was first offered.
+ * Setting `spec.recover` raises the generation, so an outdated token never becomes valid again.
  */
 function tokenOf(observed: Observed): string {
   const { meta, status } = observed.cluster

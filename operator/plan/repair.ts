@@ -44,7 +44,10 @@ function servesAsVoter(observed: Observed, { id, answer }: ObservedPod): boolean
   return answer?.isServing === true && answer.isVoting && isCommittedVoter(observed, id)
 }
 
-/** Whether the claim is not known to hold data, or its data is older than its member's removal. */
+/**
+ * Whether the claim doesn't count as a voter's disk. That is the case if it isn't known to hold
+ * data, or if its data dates from before its member was removed from the ensemble.
+ */
 export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
   return initialized === undefined || leftAt !== undefined
 }
@@ -61,7 +64,8 @@ export const lostDisk: Rule = ({ observed }) => {
   const [first] = lost
   if (first === undefined) return undefined
   const { committed } = observed
-  // Without a quorum, no repair is possible. The condition DataAtRisk reports it.
+  // A lost disk can't be repaired without a quorum. The condition DataAtRisk reports that
+  // situation.
   if (servingLeader(observed) === undefined || committed === undefined) return undefined
   const message = lostText(lost)
   const voters = votersOf(committed).length
@@ -107,8 +111,8 @@ export function deletedClaims(observed: Observed): string | undefined {
 }
 
 /**
- * Reports deleted claims that are still in use. It runs after the rolling restart, which gives each
- * affected voter a new disk.
+ * Reports deleted claims that are still in use. This rule runs after the rolling restart, because
+ * restarting an affected voter gives it a new disk anyway.
  */
 export const reportDeletedClaims: Rule = ({ observed }) => {
   const deleted = deletedClaims(observed)
@@ -120,19 +124,20 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Restarts a broken pod that has an outdated template, ahead of its turn. That costs nothing, and
- * the newer template may repair the pod.
+ * Restarts a broken pod that has an outdated template, without waiting for its turn in the rolling
+ * restart. The pod isn't serving anyway, and the newer template may repair it.
  *
  * The rule does nothing if a pod with the newer template is broken too, or if a pod is missing,
- * because the template then isn't known to work. It runs before `lostDisk`, which waits until all
- * other members are settled.
+ * because the template then isn't known to work. It must run before `lostDisk`, which waits until
+ * all other members are settled.
  */
 export const restartUnreadyFirst: Rule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isTerminating)) return undefined
   if (voters.length < (voterSetOf(observed)?.replicas ?? 0)) return undefined
-  // Ignore voters that have lost their disk. They wait whichever template they have.
+  // Ignore voters that have lost their disk. They don't start with any template, so they say
+  // nothing about whether the new template works.
   const waiting = new Set(lostDisks(observed))
   const isProven = voters
     .filter(pod => !isStale(observed, pod) && !waiting.has(pod))
@@ -157,8 +162,8 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
 const FOLLOWS_MS = 60_000
 
 /**
- * Whether a pod is broken enough to restart. A member that answers may only be waiting for a
- * quorum, and the next quorum may need it, so it gets more time while there is no leader.
+ * Whether a pod is broken enough to restart. While there is no leader, a member that still answers
+ * gets more time. It may only be waiting for a quorum, and that quorum may need its vote.
  *
  * With ephemeral storage, a restart loses the member's data. The pod is then restarted only if the
  * others serve without it, or if it is the only voter.

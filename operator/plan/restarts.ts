@@ -8,8 +8,9 @@ import { Annotation } from '../desired/labels.ts'
 import type { Observed } from '../ports/observed.ts'
 
 /**
- * When a restart of the whole cluster was requested, by `spec.restartedAt` or by the annotation
- * that kubectl writes on other kinds.
+ * Returns when a restart of the whole cluster was last requested. Users request one with
+ * `spec.restartedAt`, or by giving the ZkCluster the annotation that `kubectl rollout restart`
+ * uses.
  */
 export function restartAsked(observed: Observed): string | undefined {
   const { meta, spec } = observed.cluster
@@ -21,8 +22,8 @@ export function restartAsked(observed: Observed): string | undefined {
 /** When `kubectl rollout restart` was last run for each StatefulSet. */
 export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
-  // StatefulSets come last, so that their value wins over that of their pods if the two can't be
-  // compared as times.
+  // Process the StatefulSets after the pods. If two values aren't both valid times, the one
+  // processed last wins, and that should be the StatefulSet's.
   const pods = observed.pods.map(({ set, restartedAt }) => ({ name: set, restartedAt }))
   for (const { name, restartedAt } of [...pods, ...observed.sets.values()]) {
     const latest = later(restarts.get(name), restartedAt)

@@ -22,8 +22,8 @@ export const restore: Rule = ({ observed, desired }) => {
   if (first === undefined) return undefined
   if (voterSetOf(observed) !== undefined) {
     if (isInitialized(observed)) return undefined
-    // This happens if the restored claim was deleted, because the StatefulSet replaces it with an
-    // empty one.
+    // We get here if the restored claim was deleted, because the StatefulSet then replaces it with
+    // an empty claim.
     const what = `claim ${first.manifest.metadata.name} does not come from the snapshot ${first.from}`
     const way = 'delete the ZkCluster and its claims, and apply it again'
     return refused('ClaimInTheWay', `${what}, and no member has data: ${way}`)

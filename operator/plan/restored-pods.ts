@@ -9,8 +9,8 @@ import { listed, type Rule, voterPods, wait } from './world.ts'
 export const awaitRestoredVoters: Rule = ({ observed }) => awaitRestore(voterPods(observed))
 
 /**
- * Waits for all pods that are being restored, including observers. This rule runs later, so an
- * observer delays restarts, but not the repair of a voter.
+ * Waits for all pods that are being restored, including observers. This rule runs after the repair
+ * rules, so an observer that is being restored delays restarts, but not the repair of a voter.
  */
 export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.pods)
 

@@ -50,7 +50,8 @@ export const roll: Rule = ({ observed, gate }) => {
  */
 function canaryOf(observed: Observed): Step | undefined {
   const { canarySeconds } = observed.cluster.spec.update
-  // Check for 0 explicitly, because `canaryMs` is negative if the node's clock is slightly ahead.
+  // Check explicitly whether the wait is turned off. `canaryMs` is negative if the node's clock is
+  // slightly ahead, so the comparison below would wait even with a limit of 0.
   if (canarySeconds === 0) return undefined
   const [first, ...others] = voterPods(observed).filter(pod => !isStale(observed, pod))
   if (first === undefined || others.length > 0) return undefined
@@ -59,8 +60,8 @@ function canaryOf(observed: Observed): Step | undefined {
 }
 
 /**
- * Waits until Kubernetes has seen the new template, because `roll` finds no outdated pods before
- * that. It runs after `roll`.
+ * Waits until the StatefulSet controller has processed the new template. Until then `roll`, which
+ * runs before this rule, can't tell which pods are outdated.
  */
 export const awaitTemplate: Rule = ({ observed }) => {
   const message = unseenTemplate(observed)
@@ -118,7 +119,7 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
 /**
  * Restarts pools in batches of `maxUnavailable`. An observer that fails stops all further restarts.
  * An observer that is only waiting for room doesn't count as failed, because that says nothing
- * about the new template. It never delays the voters.
+ * about the new template. Nor does such an observer delay the restart of the voters.
  */
 function rollObservers(observed: Observed): Step | undefined {
   for (const resource of observed.pools) {
@@ -130,8 +131,8 @@ function rollObservers(observed: Observed): Step | undefined {
     const away = pods.filter(
       pod => pod.isTerminating || !(pod.isReady || waiting.includes(pod.name)),
     )
-    // On an unreachable node, the old pod never finishes stopping, and its replacement
-    // waits for that.
+    // A pod that takes too long to terminate counts as failed too. On an unreachable node, the old
+    // pod never finishes stopping, so its replacement is never created.
     const failed = away.find(
       pod =>
         !pod.isReady && (pod.isTerminating || !isStale(observed, pod)) && isLate(observed, pod),
@@ -151,7 +152,8 @@ function rollObservers(observed: Observed): Step | undefined {
       broken ??
       due.find(pod => waiting.length === 0 || fitsInPlaceOf(found?.footprint, pod.footprint))
     if (next === undefined && fresh.length === 0) continue
-    // Also count an observer as away between the deletion of its pod and the creation of the next.
+    // An observer whose old pod is gone and whose new pod doesn't exist yet also counts as
+    // unavailable.
     const replicas = Math.max(pods.length, found?.replicas ?? 0)
     const known = new Set([...pods.map(pod => pod.name), ...waiting])
     const missing = next === broken ? 0 : Math.max(0, replicas - known.size)
@@ -169,7 +171,7 @@ function rollObservers(observed: Observed): Step | undefined {
   return undefined
 }
 
-/** Reports the observers that `rollObservers` has left out. */
+/** Reports the outdated observers that `rollObservers` hasn't restarted. */
 export const reportHeldObservers: Rule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const held = observed.pods.filter(

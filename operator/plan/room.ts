@@ -1,12 +1,13 @@
 /**
  * Makes room for voters, because observers and the archiver must not keep a voter from running.
  *
- * While a voter has no node, other pods that are waiting for room are withdrawn, so that they can't
- * take its place. Running pods are best left to the scheduler, which preempts exactly the right one
- * if the voters have a higher priority. The operator stops only pods that the scheduler would never
- * preempt: those that use up a quota, and those with at least the voter's priority on a node that
- * the voter can use. Autoscaled observers stop one by one, and the archiver stops last. As soon as
- * the voter has a node, all of these pods are created again, and wait for room themselves.
+ * While a voter has no node, the operator removes the cluster's other pending pods, so that they
+ * can't take the room that the voter needs. Running pods are best left to the scheduler, which
+ * preempts exactly the right one if the voters have a higher priority. The operator stops only pods
+ * that the scheduler would never preempt: pods that use up a quota, and pods on a suitable node
+ * whose priority is at least as high as the voter's. Autoscaled observers stop one by one, and the
+ * archiver stops last. As soon as the voter has a node, all of these pods are created again, and
+ * wait for room themselves.
  *
  * Only the scheduler knows whether a pod fits, so an attempt to make room may fail. In that case
  * the stopped pods are also created again. Otherwise a voter that fits nowhere would keep the
@@ -32,9 +33,15 @@ import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world
  * seconds, time to try the voter again.
  */
 const STEP_MS = 15_000
-/** The longer pause that applies if a pod is slow to stop, or if no other pod is left to stop. */
+/**
+ * The longer pause before the next attempt to free room for a voter. It applies if a pod is slow to
+ * stop, or if no other pod is left to stop.
+ */
 const PATIENCE_MS = 60_000
-/** The pause after a failed attempt doubles each time, within these bounds. */
+/**
+ * After an attempt to make room has failed, the operator pauses before the next one. The pause
+ * doubles each time, from `first` up to `max`.
+ */
 const RETRY_MS = { first: 300_000, max: 6 * 3_600_000 } as const
 
 interface WaitingVoter {
@@ -60,7 +67,8 @@ interface Workload {
    */
   readonly replicas: number
   /**
-   * Like `replicas`, but without the pods with the highest ordinals if those are waiting for room.
+   * Like `replicas`, but not counting pods at the end of the range of ordinals that are still
+   * waiting for room.
    */
   readonly placed: number
   /**
@@ -79,9 +87,10 @@ export function roomLimit(observed: Observed, workload: string): number {
 }
 
 /**
- * Returns the size at which a pool is held after an attempt to make room has failed, if any. The
- * pool's next observer would be one of the fixed number that the operator never stops. If it took
- * the room that the voter needs, the voter would never get that room back.
+ * After an attempt to make room for a voter has failed, returns the size beyond which a pool must
+ * not grow, if any. The limit applies to a pool that has fewer observers than the user always
+ * wants. The operator never stops such observers, so if a new one took the room that the voter
+ * needs, the voter would never get that room back.
  */
 function heldReplicas(observed: Observed, workload: string): number | undefined {
   const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
@@ -133,9 +142,9 @@ function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus):
 }
 
 /**
- * The voters that need room on a node. A voter that is stopping counts already, because its place
- * is about to become free. A voter that is tied to a failed node or zone doesn't count, because
- * room elsewhere wouldn't help it.
+ * The voters that need room on a node. A voter that is still stopping is included, because another
+ * pod could take the room that it is about to free. A voter that is tied to a failed node or zone
+ * doesn't count, because room elsewhere wouldn't help it.
  */
 function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   const set = voterSetOf(observed)
@@ -208,7 +217,10 @@ function nextStop(
   return undefined
 }
 
-/** Whether stopping the pod could help the voter, and the scheduler won't preempt it anyway. */
+/**
+ * Whether the operator should stop this pod for the voter. That is the case if stopping it could
+ * make room, and the scheduler won't preempt it by itself.
+ */
 function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolean {
   const shortage = shortageIn(voter.problem)
   if (shortage !== 'nodes') return shortage === 'quota'

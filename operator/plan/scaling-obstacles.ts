@@ -48,13 +48,13 @@ export const BUSY_PERCENT = 30
 const SATURATED_PERCENT = 90
 const SLOW_FLUSH_MS = 500
 /**
- * A member with this much CPU pressure is slow to notice that a flush has ended, so its flush times
- * don't prove that its disk is slow.
+ * The CPU pressure from which a member's flush times no longer prove that its disk is slow. A
+ * member that is so short of CPU takes long to notice that a flush has ended.
  */
 const STARVED_PERCENT = 50
 /**
- * If the clients that `rebalanceExempt` keeps in place send more than this share of the requests,
- * moving all other clients helps too little.
+ * `rebalanceExempt` keeps some clients from being moved to new observers. If those clients send
+ * more than this share of the requests, moving only the other clients would help too little.
  */
 const EXEMPT_PERCENT_MAX = 75
 
@@ -99,9 +99,10 @@ function isWriteHeavy({ percent, writePercent }: Demand): boolean {
 }
 
 /**
- * Whether the last scale-up had no effect. It must have raised the throughput or lowered the
- * utilization by at least a quarter of the percentage by which the number of members grew. It isn't
- * judged if the load has changed since.
+ * Whether the last scale-up had no effect. To count as effective, it must raise the throughput or
+ * lower the utilization by at least a quarter of the growth in members: for example, by 10 % if the
+ * number of members grew by 40 %. If the load has changed since the scale-up, its effect isn't
+ * judged.
  */
 function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
   const before = status.autoscaling?.baseline

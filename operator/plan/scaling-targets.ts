@@ -17,20 +17,22 @@ export interface Need {
   readonly target: 'connections' | 'utilization' | 'latency'
   /** The number of replicas, which may be outside `minReplicas` and `maxReplicas`. */
   readonly replicas: number
-  /** The reason for users, as a clause with the measured value and its target. */
+  /** An explanation for users, as a clause that states the measured value and its target. */
   readonly why: string
   /** The load that more observers would have to relieve. */
   readonly demand?: Demand | undefined
 }
 
 /**
- * An observer is removed only if the others would stay below this share of the target, which
- * prevents flapping.
+ * An observer is removed only if the load on the remaining members would stay below this share of
+ * the target. The margin keeps the pool from shrinking and growing in turns.
  */
 const SCALE_DOWN_SHARE = 0.85
 /** If writes cause more than this share of the load, observers only add work for the leader. */
 const MOSTLY_WRITES = 0.8
-/** Below this fraction of the limit, latency no longer prevents a scale-down. */
+/**
+ * Once the read latency is below this fraction of its limit, it no longer prevents a scale-down.
+ */
 const LOW_LATENCY_SHARE = 0.5
 
 /** Returns what each target needs, with the largest need first. */
@@ -52,8 +54,9 @@ function byUtilization(group: ClientGroup, pool: ZkObservers): Need | undefined 
   }
   const why = `utilization is ${Math.round(demand.percent)}%, and the target is ${target}%`
   const need = (replicas: number): Need => ({ target: 'utilization', replicas, why, demand })
-  // While a member restarts, the others carry its clients. Count only serving members, so that this
-  // doesn't add an observer.
+  // While a member restarts, its clients raise the load on the other members. Multiply that load
+  // only by the number of serving members, so that a restart doesn't look like a need for another
+  // observer.
   const serving = group.pods.filter(pod => pod.isReady || pod.answer?.isServing === true).length
   const others = group.size - now
   if (exceeds(demand.percent, target)) {
@@ -87,8 +90,9 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
   if (target === undefined) return undefined
   const connections = connectionsOf(podsOf(group, pool))
   const why = `there are ${connections} connections, and the target is ${target} per observer`
-  // The last observer always has some clients, so don't require it for those. `minReplicas` decides
-  // whether it stays.
+  // Ask for no observers at all if one would be enough for the connections. The last observer
+  // always has some clients, so it could otherwise never be removed. `minReplicas` decides whether
+  // it stays.
   return {
     target: 'connections',
     replicas: connections > target ? Math.ceil(connections / target) : 0,
@@ -99,7 +103,8 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
 function byLatency(group: ClientGroup, pool: ZkObservers): Need | undefined {
   const { autoscaling, replicas: now } = pool.spec
   const limitMs = autoscaling?.readLatencyMs
-  // Older members report no load, so their latency always counts.
+  // Only the latency of busy members counts. Older versions don't report their load, so those
+  // members are always treated as busy.
   const busy = podsOf(group, pool).filter(({ answer }) => {
     const load = answer?.load
     return load === undefined || load.utilizationPercent >= BUSY_PERCENT

@@ -1,8 +1,8 @@
 /**
- * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. Adding the
- * anti-affinity to such a StatefulSet restarts its members, and a voter that shares its node with
- * another may then fit on no node. So the operator postpones the anti-affinity until it is safe,
- * and worth a restart.
+ * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. StatefulSets
+ * from those versions may therefore lack the anti-affinity. Adding it restarts their members, and a
+ * voter that shares its node with another voter may then fit on no node. So the operator adds the
+ * anti-affinity only when that is safe and worth a restart.
  */
 import { canonical, type Labels } from '../api/manifest.ts'
 import type { Placement } from '../api/types.ts'
@@ -30,7 +30,10 @@ function groupsOf({ cluster: { meta, spec }, pools }: Observed): readonly Group[
   ]
 }
 
-/** The StatefulSets whose pods get only the user's affinity for now. `image` is that of new pods. */
+/**
+ * Returns the StatefulSets whose pods get only the user's affinity for now, without the
+ * anti-affinity of `separateNodes`. `image` is the image that new pods will run.
+ */
 export function postponedSeparations(observed: Observed, image: string): ReadonlySet<string> {
   const postponed = groupsOf(observed).filter(group => isPostponed(observed, group, image))
   return new Set(postponed.map(group => group.set))
@@ -40,11 +43,12 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
   const { affinity, separateNodes } = group.placement
   const set = observed.sets.get(group.set)
   const pods = observed.pods.filter(pod => pod.set === group.set)
-  // While a StatefulSet is being recreated, only its pods show what it had.
+  // While a StatefulSet is being recreated, read its former affinity from one of its pods.
   const present = set ?? pods[0]
   if (affinity === undefined || present?.affinity === undefined) return false
   if (separationIn(present.affinity, group.selector) !== 'Off') return false
-  // A preferred anti-affinity isn't worth a restart, so it waits until the pods restart anyway.
+  // A preferred anti-affinity isn't worth a restart, so it is added only when the pods have to
+  // restart anyway.
   if (separateNodes !== 'Required') {
     return present.image === image && canonical(present.affinity) === canonical(affinity)
   }

@@ -10,9 +10,9 @@ import { canStartAgain } from './tls-secrets.ts'
 import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
 
 /**
- * Cleans up after a removed voter: marks its disk as outdated, removes its pod, then
- * deletes its claim if the policy says so. Without the mark, a kept disk could return with
- * an old configuration.
+ * Cleans up after a removed voter: marks its disk as outdated, removes its pod, then deletes its
+ * claim if the policy says so. Without the mark, a later member could start on the kept disk and
+ * use the outdated configuration on it.
  */
 export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
   const { committed, cluster } = observed

@@ -1,4 +1,7 @@
-/** Describes a split (observe/leaders.ts) for users. */
+/**
+ * Describes to users that the ensemble has split into parts with separate leaders
+ * (observe/leaders.ts).
+ */
 import type { Observed } from '../ports/observed.ts'
 
 export const TWO_ENSEMBLES = 'TwoEnsembles'

@@ -1,4 +1,4 @@
-/** Voters that fail together, because they share a node or a zone. */
+/** Finds voters that would fail together, because they share a node or a zone. */
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 import { isCommittedVoter, listed, voterPods } from './world.ts'
 

@@ -145,9 +145,9 @@ function memberStatus(
     ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
-    // Lag is known only within one epoch, and followers report a new epoch only after its first
-    // write. Members are asked one after the other, so a follower may even report a higher zxid
-    // than its leader.
+    // The lag can be computed only if the member and the leader report zxids of the same epoch, and
+    // a follower reports a new epoch only after the first write in it. Members are asked one after
+    // the other, so a follower may report a higher zxid than its leader. That counts as no lag.
     ...(isSameEpoch ? { lag: Math.max(0, counterOf(lead.zxid) - counterOf(answer.zxid)) } : {}),
     version: answer.version,
   }

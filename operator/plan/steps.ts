@@ -1,6 +1,6 @@
 /**
- * The possible next steps. Every step includes the uid or version of the object that it is based
- * on, so it fails harmlessly if that object has changed.
+ * The possible next steps. Every step includes the uid or version that its object had when the step
+ * was planned. If the object has changed since, the step fails without doing harm.
  */
 
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
@@ -65,7 +65,10 @@ type Action =
       readonly objects: readonly Manifest[]
       /** The objects that were edited directly. The step undoes those edits. */
       readonly edited?: readonly OwnObject[]
-      /** The StatefulSets that exist already: the observed generation of each, by name. */
+      /**
+       * Maps the name of each existing StatefulSet to its `metadata.generation` at the time of the
+       * observation.
+       */
       readonly generations?: ReadonlyMap<string, number | undefined>
     }
   | { readonly step: 'remove'; readonly object: OwnObject }
@@ -79,9 +82,9 @@ type Action =
       readonly set: { readonly name: string; readonly uid: string } | undefined
     }
   /**
-   * Marks the data on these disks as older than their member's removal from the ensemble. Without
-   * `version`, the member still follows the ensemble, and the step only stops its disk from
-   * counting as a voter's disk.
+   * Records on these claims that their data dates from before their member was removed from the
+   * ensemble. If `version` is omitted, the member is still following the ensemble, and the step
+   * only stops its disk from counting as a voter's disk.
    */
   | { readonly step: 'markLeft'; readonly claims: readonly ClaimRef[]; readonly version?: bigint }
   | {
@@ -115,7 +118,10 @@ type Action =
       readonly step: 'recover'
       readonly member: PodRef
       readonly voters: readonly PeerId[] | undefined
-      /** The token with which the member identified the observed state of its disk. */
+      /**
+       * The token that the member reported for the state of its disk. The member refuses the
+       * recovery if that state has changed since.
+       */
       readonly token: string | undefined
     }
   /** Changes the annotations of a claim. Null removes an annotation. */

@@ -44,9 +44,9 @@ export const stop: Rule = world => {
 }
 
 /**
- * Returns why the cluster must not stop now. A claim that was deleted would disappear as soon as
- * its pod stops. During a migration, the new members may be the quorum of an ensemble that the old
- * members' clients use.
+ * Returns why the cluster must not stop now. One reason is a deleted claim, whose data would be
+ * lost as soon as its pod stops. The other is a migration: the ensemble may need the new members
+ * for its quorum, so stopping them could also cut off the old members' clients.
  */
 function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
@@ -124,7 +124,10 @@ export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string
   return found
 }
 
-/** Voters whose claims were deleted. A cluster knows its voters only after its first leader. */
+/**
+ * Returns the voters whose claims were deleted. The result is empty until the cluster has had a
+ * leader, because its voters aren't known before that.
+ */
 function withoutDisks(observed: Observed): readonly { readonly name: string }[] {
   const { meta, spec, status } = observed.cluster
   if ((status.voters ?? 0) === 0 || !isInitialized(observed)) return []

@@ -28,7 +28,8 @@ export function clientTlsOf(observed: Observed): ClientTls | undefined {
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
   const pod = pods.find(each => each.clientTls !== undefined) ?? pods[0]
-  // A user may have changed the template, for example with `kubectl rollout undo`.
+  // If a user has edited the template, for example with `kubectl rollout undo`, take the current
+  // settings from a pod instead.
   const present = set?.isEdited === true ? (pod ?? set) : (set ?? pod)
   const isHeld =
     present !== undefined && missingSecret(observed, tlsSecrets({ clients })) !== undefined
@@ -65,7 +66,10 @@ function missingPodSecret(observed: Observed, { input }: Desired): string | unde
   return forKerberos && `${forKerberos}: members need it for Kerberos`
 }
 
-/** Why TLS or Kerberos differs from the spec, or will after the next restart of a pod. */
+/**
+ * Explains which Secret keeps TLS or Kerberos from matching the spec, either now or after the next
+ * restart of a pod.
+ */
 export function secretProblem(observed: Observed, desired: Desired): string | undefined {
   const problem = missingPodSecret(observed, desired)
   if (problem !== undefined) return `${problem}, and no member starts without it`

@@ -27,8 +27,8 @@ import {
 const ONLINE_GROWTH_MS = 120_000
 
 /**
- * Kubernetes doesn't let a claim lower its request to exactly its volume's capacity. To cancel an
- * expansion, the claim requests this much more.
+ * To cancel an expansion, a claim requests its volume's current capacity plus this many bytes.
+ * Kubernetes doesn't allow lowering the request to exactly the capacity.
  */
 const LEAST_MORE_BYTES = 2 ** 20
 
@@ -40,7 +40,8 @@ const STARTS_MS = 60_000
  * disk may be the reason why a voter is down.
  *
  * The claims of unready members grow first, all at once. The others follow one at a time, in case
- * the storage driver fails. After a failure, only the claims of voters that stay down are tried.
+ * the storage driver fails. Once one claim has failed to grow, the operator only grows the claims
+ * of voters that stay down.
  */
 export const growClaims: Rule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -66,8 +67,8 @@ export const growClaims: Rule = ({ observed }) => {
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
-    // A claim whose request was lowered is raised to the spec's size again before another claim
-    // starts to grow.
+    // If an earlier expansion of a claim was cut short by lowering its request, finish growing that
+    // claim before starting on another one.
     const next =
       small.find(isAway) ??
       small.find(claim => isGrowing(observed, claim)) ??
@@ -80,10 +81,10 @@ export const growClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Returns a lower size to request if the user has reduced the spec's size before the claim reached
- * it. Otherwise the volume would still grow once there is space. A size that a user requested
- * directly on the claim is kept, unless the expansion fails. Returns undefined if nothing has to be
- * lowered.
+ * Returns a lower size for the claim to request, or undefined if its request can stay. A lower
+ * request is needed if the user reduces the size in the spec while the volume is still waiting to
+ * grow. Otherwise the volume would still grow to the old size once there is space. A size that a
+ * user requested directly on the claim is kept, unless the expansion fails.
  */
 function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefined {
   const { requested, capacityBytes = 0, askedFor, growthError } = claim
@@ -107,7 +108,8 @@ export const restartToGrow: Rule = ({ observed }) => {
     each =>
       !each.isReady &&
       each.answer?.isServing !== true &&
-      // The pod may have only just started, and its file system may be about to grow.
+      // Leave a pod alone if it has only just started, because its file system may be about to grow
+      // without another restart.
       observed.nowMs - each.changedMs >= ONLINE_GROWTH_MS &&
       growsAtStart(observed, each),
   )
@@ -121,11 +123,12 @@ export const restartToGrow: Rule = ({ observed }) => {
 export const recreateSet: Rule = ({ observed, desired, gate }) => {
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled) return undefined
-  // The API server has refused the new template, so the set couldn't be recreated after deleting
-  // it.
+  // Don't delete the StatefulSet while the API server refuses its new pod template, because it
+  // couldn't be created again.
   if (hasOldTemplate(observed, desired)) return undefined
-  // If other settings of the claim templates are outdated too, `renewClaimTemplates` is waiting for
-  // a reason, so don't recreate the set here.
+  // If other settings of the claim templates are outdated too, leave the recreation to
+  // `renewClaimTemplates`. That rule hasn't recreated the StatefulSet yet, so it must be waiting
+  // for something.
   if (isTemplateOld(observed)) return undefined
   for (const volume of claimedVolumes(observed.cluster.spec)) {
     const template = set.claimSizes.get(volume.name)
@@ -160,8 +163,8 @@ export const volumesGrown: Rule = ({ observed }) => {
 /** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
 export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
-    // Also report a claim that blocks its mount, because the kubelet keeps trying to grow it even
-    // after the spec's size was lowered.
+    // Also report a claim whose failed expansion keeps pods from mounting it. The kubelet keeps
+    // trying to grow such a claim even after the size in the spec was lowered.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
     const message = isTried ? stuckReason(observed, claim) : undefined
     return message === undefined ? [] : [{ claim, message }]
@@ -195,8 +198,8 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
 
 /**
  * Returns when a claim began to grow. Each claim records its own time, because claims grow one
- * after another. If a user requested the size directly on the claim, the only time available is
- * that of the condition StorageHealthy.
+ * after another. If a user requested the size directly on the claim, the claim has no such record,
+ * and the time of the condition StorageHealthy is used instead.
  */
 function growingSinceMs(
   observed: Observed,
@@ -251,8 +254,8 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
   return growingClaims(observed, pod).some(claim => {
     const pendingMs = claim.resizePendingSinceMs
     if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
-    // After an error, each retry by Kubernetes resets `pendingMs`, so also use the time when the
-    // claim began to grow.
+    // After an error, Kubernetes resets `pendingMs` with each retry, so the timeout might never be
+    // reached. In that case, measure from the time when the claim began to grow.
     const isTried = claim.growthError !== undefined
     const sinceMs = Math.min(pendingMs, (isTried && growingSinceMs(observed, claim)) || pendingMs)
     return observed.nowMs - sinceMs >= ONLINE_GROWTH_MS
@@ -285,9 +288,9 @@ export function growingClaims(observed: Observed, pod: ObservedPod): readonly Ob
 }
 
 /**
- * Whether the pod was already restarted for this size. The claim's conditions can't tell.
- * Kubernetes keeps reporting that the file system is waiting for a restart, even if the driver has
- * refused to grow it.
+ * Whether the pod was already restarted so that its file system could grow to this size. The
+ * claim's conditions don't show this, because Kubernetes keeps reporting that the file system is
+ * waiting for a restart even after the driver has refused to grow it.
  */
 function wasRestarted(
   { restartedFor, requested }: ObservedClaim,

@@ -55,8 +55,9 @@ export function isStopped(observed: Observed): boolean {
 }
 
 /**
- * Whether the pod was made from an older template than its set has now. A template that the
- * operator did not write is no reason to restart a member.
+ * Whether the pod was made from an older template than its StatefulSet has now. The result is false
+ * if a user has edited the template, because only the operator's own templates are a reason to
+ * restart a member.
  */
 export function isStale(observed: Observed, pod: ObservedPod): boolean {
   const set = observed.sets.get(pod.set)
@@ -133,10 +134,10 @@ export function isMoving(observed: Observed, { annotations }: ObservedClaim): bo
 }
 
 /**
- * Whether the ensemble exists. The status, the StatefulSet and every claim record it, so
- * that losing one of them does no harm. A claim with the uid of another ZkCluster was kept
- * from an earlier cluster and holds data. Claims that will be deleted with an earlier
- * ZkCluster do not count.
+ * Whether the ensemble has been created. This fact is recorded in the status, on the StatefulSet
+ * and on every claim, so that losing one record does no harm. A claim that is marked with the uid
+ * of another ZkCluster counts too, because it was kept from an earlier cluster and holds data.
+ * Claims that will be deleted with an earlier ZkCluster do not count.
  */
 export function isInitialized(observed: Observed): boolean {
   const { cluster } = observed
@@ -191,7 +192,8 @@ export function holderOf(
 }
 
 /**
- * Filters out the objects that the operator must not touch, because applying would take them over.
+ * Leaves out the manifests whose names are taken by objects that don't belong to this cluster.
+ * Applying such a manifest would take the existing object over.
  */
 export function applicable(observed: Observed, objects: readonly Manifest[]): readonly Manifest[] {
   return objects.filter(object => holderOf(observed, keyOf(object)) === 'own')
@@ -216,7 +218,7 @@ function isAsWanted(found: ObservedObject | undefined, wanted: Manifest): boolea
   return found?.applied === wanted.metadata.annotations?.[Annotation.applied]
 }
 
-/** The objects that are only applied because they were edited directly. */
+/** Returns the objects that must be applied again only because a user has edited them directly. */
 export function editedObjects(
   observed: Observed,
   objects: readonly Manifest[],
@@ -264,8 +266,8 @@ export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): 
 }
 
 /**
- * Returns a reconfiguration that succeeds only if the configuration is still the one that the gate
- * has checked.
+ * Returns a reconfiguration step. It succeeds only if the ensemble's configuration hasn't changed
+ * since `gate` found the ensemble settled.
  */
 export function reconfig(
   { leader, committed }: OpenGate,
