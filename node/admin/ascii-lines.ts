@@ -6,7 +6,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
  * and small enough that building one takes far less than a millisecond.
  */
 export const PIECE_LENGTH = 4096
-/** An upper bound for the length of a line about a connection. */
+/** An upper bound for the length of the line that describes one client connection. */
 const LINE_MAX_BYTES = 1024
 const DIGITS = '0123456789abcdef'
 
@@ -19,7 +19,10 @@ export class AsciiLines {
   readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)
   #length = 0
 
-  /** Whether a piece is complete. Check this after each line, and call `take` if it is true. */
+  /**
+   * Whether enough text has been collected to send one piece of the answer. Check this after each
+   * line, and call `take` if it is true.
+   */
   get isFull(): boolean {
     return this.#length >= PIECE_LENGTH
   }

@@ -57,8 +57,8 @@ export function findCommand(name: string): Command | undefined {
 export function runCommand(name: string, view: AdminView, query: Query): Pieces {
   const found = findCommand(name)
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
-  // As in Apache, the answer repeats the requested name or alias, unless the command has run. Then
-  // it has the primary name.
+  // As in Apache, the `command` field of the answer has the command's primary name only if the
+  // command has run. Otherwise it has the name or alias that was requested.
   if (found.needsServer && !view.isServing()) return commandAnswer(name, [], NOT_SERVING)
   const fields = found.run(view, query)
   const entries = fields instanceof JsonEntries ? fields.entries : Object.entries(fields)

@@ -261,7 +261,7 @@ function* sessionsText(view: AdminView): Pieces {
   }
 }
 
-/** Copies a long list, and lets the member do other work in between. */
+/** Copies a long list in steps, so that the member can do other work between the steps. */
 function* collected<T>(items: Iterable<T>): Generator<string, T[]> {
   const all: T[] = []
   for (const item of items) {

@@ -17,7 +17,7 @@ interface Guesses {
 /**
  * Limits how many passwords each address can guess. Repeating a wrong password doesn't count, so
  * pages and scripts that still use an old password don't lock out the user who types the new one.
- * Callers pass a digest of each password, so that memory stays bounded.
+ * Callers pass a digest instead of the password itself, so that long passwords can't use up memory.
  */
 export class GuessLimiter {
   readonly #byAddress = new Map<string, Guesses>()

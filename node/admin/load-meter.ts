@@ -24,15 +24,16 @@ export interface CpuTimes {
 
 /**
  * Timing each request would slow it down, so the CPU time of writes is estimated from their number:
- * a write counts as this many reads. `WRITE_CPU_MAX_MS` limits the estimate, so that a few writes
- * aren't blamed for the cost of very large reads.
+ * a write is assumed to cost as much as this many reads. `WRITE_CPU_MAX_MS` limits the estimate, so
+ * that a few writes aren't blamed for the cost of very large reads.
  */
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
 /**
- * The number of samples over which the peak of CPU pressure is taken. CPU pressure can explain high
- * latency percentiles, so the peak covers a longer period than the percentiles do.
+ * The reported CPU pressure is the peak over this many samples. That period is longer than the
+ * window of the latency percentiles, so that pressure which caused a high percentile is still
+ * visible.
  */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 

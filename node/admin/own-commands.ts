@@ -30,7 +30,8 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
 /**
  * Implements `recover`, which declares this member's data to be the right history. With
  * `?voters=1,2`, all other members become observers. With `?token=`, the command runs only if the
- * command `disks` would still show the same token, which means that the state hasn't changed.
+ * token still matches the one that the command `disks` shows. That ensures that the disks haven't
+ * changed since the administrator looked at them.
  */
 async function recover(view: AdminView, query: Query): Promise<Outcome> {
   const text = query.get('voters')

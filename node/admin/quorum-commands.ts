@@ -146,8 +146,8 @@ function disks(view: AdminView): DisksFields {
 }
 
 /**
- * Returns a token for the current state of the disks, with which `recover` can detect that it has
- * changed since an administrator saw it (`stateToken`).
+ * Returns a token that identifies the current state of the disks (`stateToken`). `recover` uses it
+ * to detect whether the state has changed since an administrator saw it.
  */
 export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')

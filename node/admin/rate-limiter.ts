@@ -1,7 +1,4 @@
-/**
- * The minimum time between two uses of a command that changes something, for requests from other
- * machines.
- */
+/** Limits how often other machines may run an admin command that changes something. */
 export const REMOTE_CHANGE_INTERVAL_MS = 1000
 
 /** Allows one use per interval. It limits the HTTP commands that change something. */

@@ -24,7 +24,8 @@ export class RiskMonitor {
 
   /** Call this every SAMPLE_MS. */
   sample(): void {
-    // While a member loads or receives its tree, the figures say nothing about growth.
+    // Take no sample while the member loads or receives its tree, because loading would look like
+    // growth.
     if (!this.#pipeline.isServing) return
     const { config, ports } = this.#pipeline
     const nowMs = ports.clock.monotonicMs()

@@ -38,7 +38,7 @@ export const SERVER_COMMANDS: readonly Command[] = [
     return { datadir_size: sizes.dataDirBytes, logdir_size: sizes.logDirBytes }
   }),
   // Apache has no `disk` command. This command also works without a quorum, because a full disk may
-  // be the reason why there is none.
+  // be what has caused the loss of the quorum.
   command('disk', [], diskFields, false),
   command('environment', ['env', 'envi'], view => Object.fromEntries(view.environment()), false),
   command('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
@@ -72,7 +72,8 @@ function sortedProperties(view: AdminView): JsonEntries {
 }
 
 /**
- * The answer to `disk`. It includes the server id, to tell several members on one machine apart.
+ * The answer to `disk`. It includes the server id, so that callers can distinguish several members
+ * on the same machine.
  */
 function diskFields(view: AdminView): JsonObject {
   const volume = view.volume()

@@ -43,7 +43,7 @@ function requestIn(body: string): ShedRequest | string {
     unready_seconds: unreadySeconds,
   } = request ?? {}
   if (value === undefined) return 'Missing required field: percentage'
-  // Like Apache, accept a number in quotes too, and drop any fraction.
+  // Like Apache, also accept a number in quotes, and ignore any digits after the decimal point.
   const isNumeric = typeof value === 'number' || (typeof value === 'string' && /\d/.test(value))
   const percentage = isNumeric ? Math.trunc(Number(value)) : Number.NaN
   if (!isUpTo(percentage, 100)) return 'Percentage must be between 0 and 100'

@@ -32,7 +32,10 @@ export interface AdminView {
 
   /** False while the member looks for a leader, synchronises or starts. */
   isServing(): boolean
-  /** The answer to `ruok` in place of `imok`, if `ruok.failsInConflict` applies. */
+  /**
+   * The text with which `ruok` answers instead of `imok`, or undefined if `ruok` should succeed.
+   * See the setting `ruok.failsInConflict`.
+   */
   ruokFailure(): string | undefined
   mode(): ServerMode
   uptimeMs(): number
@@ -64,8 +67,8 @@ export interface AdminView {
   connectionCounts(): ConnectionCounts
   resetConnectionStats(): void
   /**
-   * The clients and paths with the most load. The member counts load only for a while after each
-   * call.
+   * The clients and paths with the most load. The member measures this load only on demand: each
+   * call keeps the measurement running for a short time.
    */
   top(): MemberTop
   outlook(): RiskView
@@ -83,8 +86,9 @@ export interface AdminView {
   /** The newest snapshot taken or loaded; undefined before the first. */
   lastSnapshot(): SnapshotView | undefined
   /**
-   * The TLS certificate that this member presents to other members, with `'members'`. Without an
-   * argument, it is the member's certificate that expires first. Undefined if it has none.
+   * Returns the member's TLS certificate that expires first. With the argument `'members'`, it
+   * returns the certificate that this member presents to other members. Undefined if there is no
+   * such certificate.
    */
   readonly certificate: (use?: 'members') => CertificateView | undefined
   /** The keys of `envi`, in Apache's order. */
@@ -160,8 +164,8 @@ export interface LoadView {
   /** An estimate of the part of `utilization` that the ensemble's writes caused. */
   readonly writeUtilization: number
   /**
-   * The rate of reads. It includes pings and watch events, because that load also moves with a
-   * client to another member.
+   * The rate of reads. Pings and watch events count as reads, because their load also follows a
+   * client when it moves to another member.
    */
   readonly readsPerSecond: number
   /** The share of all requests that came from the busiest connection. */
@@ -187,7 +191,10 @@ export interface RiskView {
   /** The session with the most watches, among the clients of this member. */
   readonly mostWatches: SessionCount | undefined
   readonly mostEphemerals: SessionCount | undefined
-  /** Undefined while the member doesn't serve, because replay may still repair ACLs. */
+  /**
+   * The znodes whose ACL is lost. Undefined while the member isn't serving, because the replay of
+   * the transaction log may still restore those ACLs.
+   */
   readonly lostAcls: LostAcls | undefined
 }
 
@@ -369,8 +376,8 @@ export interface MemoryView {
   readonly watchesBytes: number
   readonly watchesMaxBytes: number
   /**
-   * The memory for connections, watches, requests and replies. Above `clientsMaxBytes`, clients are
-   * disconnected.
+   * The memory for connections, watches, requests and replies. If it exceeds `clientsMaxBytes`, the
+   * member disconnects clients.
    */
   readonly clientsBytes: number
   readonly clientsMaxBytes: number
@@ -432,8 +439,8 @@ export interface QuorumView {
   /** True if the member is waiting for an administrator, and `zk recover` would end that wait. */
   readonly awaitsDecision: boolean
   /**
-   * Set if this member is serving clients and has detected a second ensemble that does so too
-   * (split brain). The text tells the administrator what to do.
+   * Set if this member has detected a split brain: both its own ensemble and a second one are
+   * serving clients. The text tells the administrator what to do.
    */
   readonly split: string | undefined
   /** True if `zk recover` has chosen this member, and it is waiting for a quorum. */

@@ -9,7 +9,10 @@ const REMEMBERED_MAX_ENTRIES = 64
 
 interface Remembered {
   readonly raw: readonly RawAcl[]
-  /** The identities that replaced `auth`. Undefined if the list is the same for every client. */
+  /**
+   * The client's ids that were substituted for the ACL's `auth` entries. Undefined if the resulting
+   * ACL doesn't depend on the client.
+   */
   readonly ids: readonly Id[] | undefined
   readonly fixed: Fixed
 }

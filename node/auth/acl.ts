@@ -44,7 +44,7 @@ function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]):
 /** The result for an ACL that no znode may have. The client gets error -114. */
 export const INVALID_ACL = 'invalid ACL'
 /**
- * The result for an ACL that contains a null at which Apache would throw an exception. The client
+ * The result for an ACL with a null field that would make Apache throw an exception. The client
  * gets error -5.
  */
 export const UNREADABLE_ACL = 'unreadable ACL'

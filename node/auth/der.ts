@@ -1,6 +1,6 @@
 /**
- * Reads values in DER, the encoding of certificates. Malformed input doesn't throw. It is read as a
- * value without parts.
+ * Reads values in DER, the encoding of certificates. Malformed input doesn't cause an exception: it
+ * is treated as a value that contains no other values.
  */
 
 /** The type of a value and the position of its content. */

@@ -72,12 +72,15 @@ const PAIR: string = `\\s*${TYPE}\\s*=${VALUE.source}`
 const NAME = new RegExp(`^(?:${PAIR}(?:[,;+]${PAIR})*)?$`, 'is')
 
 /**
- * The length limit for a name. No certificate has a longer one, and checking a megabyte would take
- * a quarter of a second.
+ * The length limit for a distinguished name. No real certificate has a longer name. Without the
+ * limit, checking a name of one megabyte would take a quarter of a second.
  */
 const NAME_MAX = 10_000
 
-/** Whether Java would read the text as a name, so that an ACL may contain it. */
+/**
+ * Whether Java would accept the text as a distinguished name. Only such names are valid as `x509`
+ * ids in an ACL.
+ */
 export function isDistinguishedName(text: string): boolean {
   return text.length <= NAME_MAX && NAME.test(text)
 }

@@ -26,7 +26,10 @@ export type AuthStep =
   | {
       readonly state: 'done'
       readonly send: Uint8Array
-      /** Bytes that came after the exchange, or instead of it. */
+      /**
+       * Received bytes that aren't part of the authentication. They followed the exchange, or the
+       * other side sent them without authenticating.
+       */
       readonly rest: Uint8Array
       /**
        * The authenticated user, or undefined if the other side was accepted without authenticating.
@@ -57,9 +60,9 @@ export const REFUSED = 'refused'
 
 /**
  * Whether a Kerberos principal is that of a member. As with Apache, its host must be one of
- * `hosts`. The service and the realm of the principal are not checked. A peer with this member's
- * `own` principal is always admitted, even if no `server.N` entry names its host, because it has
- * this member's key.
+ * `hosts`. The service and the realm of the principal are not checked. A peer that has this
+ * member's `own` principal is always admitted, even if no `server.N` entry names its host. Such a
+ * peer has proved that it holds the same Kerberos key as this member.
  */
 export function admitMember(
   principal: string,
@@ -106,7 +109,8 @@ export class ConnectingExchange implements AuthExchange {
     if (!isLast && status !== QuorumAuthStatus.inProgress) return failed(REFUSED)
     const answer = this.#side.answer(token ?? NOTHING)
     if (answer.outcome === 'failed') return failed(answer.reason)
-    // The other side must not report success before it has proved its own identity.
+    // Fail unless the other side reports success in the same step in which it finishes proving its
+    // own identity.
     if (isLast !== (answer.outcome === 'done')) return failed(`status ${status} at the wrong time`)
     if (answer.outcome === 'done') return { state: 'done', send: NOTHING, rest, user: answer.user }
     return { state: 'open', send: packet(QuorumAuthStatus.inProgress, answer.token) }

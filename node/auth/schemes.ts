@@ -9,7 +9,10 @@ import type { ClientSasl } from './sasl.ts'
 /** The result of a client's auth request. */
 export type AuthOutcome =
   | { readonly outcome: 'ok'; readonly ids: readonly Id[] }
-  /** The client named no ensemble, or this one. It gets no id. */
+  /**
+   * The client asked for this ensemble, or didn't name one. The request succeeds, but adds no id to
+   * the connection.
+   */
   | { readonly outcome: 'anyEnsemble' | 'rightEnsemble' }
   | { readonly outcome: 'failed' }
   /** The connection is closed without a reply, so that the client tries another ensemble. */

@@ -36,7 +36,8 @@ export function buildAuth(
   return {
     ...auth,
     // FIPS mode applies only if the key is set explicitly. Up to 3.9.5, Apache accepts SASL
-    // passwords by default, so working configurations don't set this key.
+    // passwords by default. Configurations that use passwords therefore don't set this key, and
+    // turning FIPS mode on by default would break them.
     fipsMode: auth.fipsMode && given.has('fips-mode'),
     digest: {
       ...digest,
@@ -54,8 +55,9 @@ export function buildAuth(
       superUsers: [sasl.superUser, ...sasl.superUsers].filter(user => user !== undefined),
     },
     kerberos: { ...auth.kerberos, rules: isKerberos ? buildRules(read, findings) : [] },
-    // If SASL is required, ignore the other enforced schemes. A connection needs only one of them,
-    // and any client can get a `digest` id, which would bypass SASL.
+    // If SASL is required, ignore the other enforced schemes. A connection has to satisfy only one
+    // of the enforced schemes. Any client can get a `digest` id, so allowing that scheme would let
+    // clients bypass SASL.
     enforce: sasl.isRequired ? { enabled: true, schemes: ['sasl'] } : enforce,
     hasEnsembleScheme: hasProvider(auth, 'Ensemble') || auth.ensembleNames.length > 0,
   }

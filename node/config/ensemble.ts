@@ -106,8 +106,8 @@ function readDynamic(
     findings.problem(`version in ${dynamicConfigPath}: expected a version in the file name only`)
   }
   if (entries.size === 0) {
-    // A crash or a full disk can leave an empty file. By Apache's rules, the member would then
-    // start as a standalone server, so refuse the file.
+    // Refuse an empty dynamic configuration file, which a crash or a full disk can leave behind. By
+    // Apache's rules, the member would otherwise start as a standalone server.
     findings.problem(`${dynamicConfigPath} is empty: expected at least one server.N line`)
   }
   const version = versionOfName(dynamicConfigPath)

@@ -104,7 +104,8 @@ function serverId(
   findings: Findings,
 ): NewFile | undefined {
   const path = myIdPath(dataDir)
-  // A power failure right after the first start can leave an empty file.
+  // Treat an empty myid file as missing, because a power failure right after the first start can
+  // leave one behind.
   const existing = readFile(path)?.trim() || undefined
   for (const [name, wanted] of ids) {
     if (wanted === '') continue

@@ -58,9 +58,10 @@ export function startWithKept(
   }
   const own = me === undefined ? undefined : memberOf(filed, me)
   if (own === undefined || memberOf(kept, own.id) !== undefined) return kept
-  // zoo.cfg lists this member, but the newer membership doesn't, so it has left or has not joined
-  // yet. It starts as an observer, so it has no vote. The version is one lower, so that the member
-  // adopts the configuration of the others as soon as it meets them.
+  // zoo.cfg lists this member, but the newer membership doesn't, so the member has either been
+  // removed or not joined yet. Start it as an observer, so that it can't vote. Give its
+  // configuration a version that is one lower, so that it adopts the configuration of the other
+  // members as soon as it reaches them.
   const observer: Member = { ...own, role: 'observer' }
   const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
   return { ...kept, members, version: kept.version - 1n }

@@ -27,7 +27,7 @@ export type DiskClass =
   | { readonly is: 'abandoned' }
   /**
    * The disk's content must not be used. The member erases the disk, and then records `version` on
-   * it, so that it can tell later what it was erased for.
+   * it. That record later tells the member that it has already erased the disk for this version.
    */
   | { readonly is: 'obsolete'; readonly version: string }
   /** The disk may hold the only copy of some data, so an administrator has to decide. */
@@ -64,8 +64,8 @@ const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
 const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
 
 /**
- * Classifies the disk of a member that was removed from the configuration at `version`. The member
- * keeps only data that it has received since its disk was erased for that removal.
+ * Classifies the disk of a member that was removed from the configuration at `version`. The disk
+ * must be erased once after the removal. Data that the member has received since then is kept.
  */
 function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
   const isOlder =
@@ -143,10 +143,11 @@ function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
 /**
  * Whether the disk is from an earlier, abandoned attempt to create the cluster. Such an attempt
  * leaves disks whose configuration names members that may never start. No client has been served
- * yet, so it is safe to replace that configuration with the new attempt's. The permission for a
- * first start doesn't prove that the disk is abandoned, because the mounted ConfigMap may be
- * outdated. So the uid on the disk must differ too. With the same uid, the member has started in
- * the current attempt, and may know of later reconfigurations that it must not forget.
+ * yet, so it is safe to replace that configuration with the new attempt's. The operator's
+ * permission for a first start isn't enough to prove that the disk is abandoned, because that
+ * permission comes from a mounted ConfigMap, which may be outdated. So the uid on the disk must
+ * differ too. With the same uid, the member has started in the current attempt, and may know of
+ * later reconfigurations that it must not forget.
  */
 function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
   const isKnown = disk.zooCfg !== undefined

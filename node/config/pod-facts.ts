@@ -36,7 +36,10 @@ export interface PodWorld {
   readonly wipe: string
   /** A line `id=ensemble` for each disk that began as a copy of another ensemble's member. */
   readonly restored: string
-  /** A line `id=claim` for each disk that existed before this ZkCluster, and so may be a copy. */
+  /**
+   * A line `id=claim` for each member whose PersistentVolumeClaim is older than this ZkCluster.
+   * Such a disk may be a copy from another cluster.
+   */
   readonly inherited: string
   /**
    * When this ZkCluster was created, in seconds since 1970. It is undefined if the cluster

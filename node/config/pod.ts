@@ -177,15 +177,16 @@ function isAlone({ isEphemeral, members }: PodWorld): boolean {
 /**
  * Builds the pod's zoo.cfg. The settings come from the operator. The server list is the one that
  * this member has saved, or else the operator's. If the operator's list lacks this member, it is
- * added as an observer. So joining members can never form a quorum of their own.
+ * added as an observer. That way, members that are still joining can never form a quorum among
+ * themselves.
  */
 function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string {
   const lines = [world.zooCfg.trimEnd()]
   if (!world.isVoter) lines.push('peerType=observer')
   if (world.isPinned || shadowsAsObserver(world)) lines.push('observer.pinned=true')
   const own = kept === undefined ? [] : membershipOf(kept)
-  // Use the saved list only for a voter that has joined. An observer, or a member that has not
-  // joined yet, knows less than the operator.
+  // Use the saved server list only for a voter that has joined the ensemble. On an observer, or on
+  // a member that hasn't joined yet, the saved list may be less up to date than the operator's.
   const isOwn = own.some(line => line.startsWith('dynamicConfigFile') || isVoterWithId(line, id))
   if (world.isVoter && isOwn) return `${[...lines, ...own].join('\n')}\n`
   const given = world.members.split('\n').filter(line => line.trim() !== '')

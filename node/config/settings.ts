@@ -165,7 +165,10 @@ export class SettingsReader {
     return [...found.keys()].sort().map(name => found.get(name)!)
   }
 
-  /** An empty property counts as absent, as in Apache; an empty boolean property does not. */
+  /**
+   * Returns the text of a value. As in Apache, an empty property counts as not set, unless it is a
+   * boolean.
+   */
   #text(key: Key): string {
     const value = this.#given.get(key.name) ?? key.default
     return value === '' && isProperty(key) && key.type.kind !== 'boolean' ? key.default : value

@@ -8,8 +8,8 @@ import { findKey, nearestKey } from './keys.ts'
 export const PROPERTY_PREFIX = 'zookeeper.'
 
 /**
- * The most unknown names that are compared with every known key, which is slow. A file with more
- * has bigger problems than typos.
+ * The most unknown names for which we look for a similar known key. The search is slow, and a file
+ * with more unknown names than this has bigger problems than typos.
  */
 const COMPARED_MAX = 100
 /**
@@ -53,7 +53,8 @@ export class UnreadKeys {
     const key = findKey(own)
     if (key !== undefined && !isFamily(key)) return key.type.kind === 'secret'
     if (key === undefined) {
-      // A misspelt password is still a password.
+      // Also hide the value if the name resembles a secret key. The value of a misspelt password
+      // key is still a password.
       if (this.nearest(own)?.type.kind === 'secret') return true
       if (!this.#nearest.has(own)) return true
     }

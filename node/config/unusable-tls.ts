@@ -1,7 +1,7 @@
 /**
  * Turns off the TLS ports that need a key store and have none. Apache starts without those ports,
- * and so does this member, because its other ports and its vote are still useful. No port becomes
- * less protected.
+ * and so does this member, because its other ports and its vote are still useful. A port that
+ * requires TLS stays closed, and never falls back to plaintext.
  */
 import type { Config } from './config.ts'
 import type { Findings } from './problems.ts'

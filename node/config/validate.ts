@@ -63,8 +63,8 @@ function dataDirIsSet({ config, findings }: Facts): void {
 }
 
 /**
- * Warns about relative directories. A member that was started in another folder wouldn't find its
- * data.
+ * Warns about relative directories. With a relative path, a member that is started from another
+ * working directory wouldn't find its data.
  */
 function directoriesAreAbsolute({ config, findings }: Facts): void {
   const { configPath, dataDir, dataLogDir } = config

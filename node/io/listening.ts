@@ -16,7 +16,7 @@ import { EXIT_ADMIN, EXIT_UNEXPECTED } from './process/exit-codes.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
-/** How many ports a trial member on a laptop tries. */
+/** How many port numbers a member of a trial ensemble tries in order to find a free port. */
 const LAPTOP_PORTS = 100
 const BIND_RETRY_MS = 1000
 

@@ -84,8 +84,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   IP_STACK.isIpv4Only = config.features.isIpv4Only
   for (const warning of config.warnings) log.warn('configuration', { warning })
   if (settings.logLevel !== undefined) log.setLevel(settings.logLevel)
-  // Install the handlers before the data is loaded, which may take long: the kernel drops signals
-  // that the first process of a container has no handler for.
+  // Install the signal handlers before loading the data, which may take long. The kernel drops a
+  // signal if the first process of a container has no handler for it, so a request to stop would be
+  // lost.
   let stop = (): void => {
     log.info('stopped before it served')
     process.exit(0)
@@ -99,8 +100,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     process.once('exit', code => (process.exitCode = code || EXIT_RESTART))
     stop()
   })
-  // `kill -3` makes a Java server print its threads and continue. Without a handler for SIGUSR1,
-  // Node.js would open its debugger to every user of this machine.
+  // Handle these signals so that they do no harm. Administrators send SIGQUIT (`kill -3`) to make a
+  // Java server print its threads, and expect the server to continue. Without a handler for
+  // SIGUSR1, Node.js would open its debugger to every user of this machine.
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {
     process.on(signal, () => log.info('alive', { ...process.memoryUsage() }))
   }

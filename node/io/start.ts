@@ -134,7 +134,7 @@ function parseOrExplain() {
     process.stdout.write(values.help ? USAGE : `${packageVersion()}\n`)
     return process.exit(0)
   } catch (error) {
-    // Node.js appends its own advice after the first sentence.
+    // Keep only the first sentence of the message. The rest is advice that Node.js has appended.
     const [reason] = (error as Error).message.split('. ')
     process.stderr.write(`${reason}\n${USAGE}`)
     return process.exit(EXIT_INVALID)

@@ -37,8 +37,8 @@ export function attach(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // Close the old connection before adding the session, because a learner forgets a session when
-  // its last connection closes.
+  // Close the session's old connection before adding the session here. A learner forgets a session
+  // when its last connection closes, so the opposite order would remove the session again.
   pipeline.sessions.attached.get(id)?.close('its session was attached by another connection')
   const session = pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs)
   if (session.isClosing) connection.close('its session ended while it was being made')

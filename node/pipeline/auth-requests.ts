@@ -16,8 +16,8 @@ import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
 /**
- * The limits for the number and length of a connection's ids. They are needed because every ACL
- * check compares all ids.
+ * The limits for the number and length of a connection's ids. Every ACL check compares all of the
+ * connection's ids, so too many ids would make the checks slow.
  */
 export const AUTH_IDS_MAX: number = 100
 const AUTH_ID_CHARACTERS_MAX = 1000
@@ -148,9 +148,9 @@ export function handleSasl(
 }
 
 /**
- * Spreads expensive logins over time. A thousand of them in one round of the event loop would delay
- * all other sessions. So `answer` may run in a later round, and the connection waits until then.
- * Returns whether the connection can take its next request right away.
+ * Spreads expensive SASL logins over time. Checking a thousand logins in one round of the event
+ * loop would delay all other sessions. So `answer` may run in a later round, and the connection
+ * waits until then. Returns whether the connection can take its next request right away.
  */
 function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boolean): boolean {
   let continues = false

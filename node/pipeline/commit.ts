@@ -50,7 +50,8 @@ export function deliver(pipeline: Pipeline, upTo: Zxid): void {
  * yet (`isCommitted`).
  */
 export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
-  // A re-elected leader may still have to deliver proposals of its former epoch.
+  // A re-elected leader may still have to apply proposals from its former epoch. Those requests
+  // were abandoned, so they are treated like the transactions of another member.
   if (entry instanceof WriteRequest && !entry.isAbandoned) {
     commitOwn(pipeline, entry)
   } else {
@@ -80,8 +81,8 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   if (pipeline.audit.isEnabled && connection !== undefined) auditCommit(pipeline, request, txn)
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
-  // Free what is no longer needed. The consensus code keeps this request for learners, but its
-  // memory limit counts only the log entry.
+  // Free the parts of the request that are no longer needed. The consensus code keeps this request
+  // in order to send it to learners, but counts only the log entry towards its memory limit.
   request.frame = undefined
   if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
@@ -99,8 +100,9 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   apply(pipeline, txn, asked !== undefined, false)
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
-  // After the leader has refused a write, hold back further writes only if the cause is its full
-  // disk. If memory is the cause, the leader still accepts other writes.
+  // If the leader has refused a write because its disk is full, this member refuses further writes
+  // itself for a while. It doesn't if the cause is memory, because the leader then still accepts
+  // some writes.
   const isSmall = found !== undefined && found.request.heavy === undefined
   if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
@@ -142,7 +144,8 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
     failInvariant('what was checked before its proposal can be applied', { zxid, err })
   }
   if (!isFailed && err === ErrorCode.ok) traffic.wrote(body)
-  // While a member is being synchronised, its tree may be ahead of the delivered transactions.
+  // Don't record a digest while the member is being synchronised. Its tree may already contain
+  // later transactions, so the digest wouldn't belong to this zxid.
   if (isOwn || pipeline.isServing) pipeline.digests.after(zxid, database.tree)
   if (isOwn) pipeline.metrics.commit_count.value++
   // `timeMs` comes from the leader's clock, so on other members this latency includes the clock
@@ -173,7 +176,10 @@ function writeResult(
   if (operation?.route === 'write') operation.writeResult?.(out, database.tree, body, node)
 }
 
-/** After a closeSession, forgets the session, and closes a connection that still carries it. */
+/**
+ * After a closeSession, forgets the session, and closes any connection that is still attached to
+ * it.
+ */
 function settleSession(pipeline: Pipeline, txn: Txn, connection: Connection | undefined): void {
   if (txn.body.type !== OpCode.closeSession) return
   pipeline.sessions.global.remove(txn.clientId)
@@ -271,9 +277,9 @@ function isLong(request: Waiting): boolean {
 }
 
 /**
- * Whether none of the connection's remaining requests is a write. Only then may they be put off to
- * a later turn. Otherwise the write could be applied in the meantime, and its reply would have to
- * overtake theirs.
+ * Whether none of the connection's remaining requests is a write. Only then may the member postpone
+ * those requests. If a write were among them, it could be applied during the wait, and its reply
+ * would be sent before the replies to the earlier requests.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
   // In these two cases, a write may be added to `waiting` later: a throttled request, or a

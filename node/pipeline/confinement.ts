@@ -15,8 +15,8 @@ import { setData } from './ops/set-data.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * The size limit for the path and ACL in a confined user's request. Quotas count neither of them,
- * so they need a limit of their own.
+ * The size limit for the path and ACL in a confined user's request. Quotas don't count the size of
+ * paths or ACLs, so without this limit a user could use them to get around a quota.
  */
 const PATH_AND_ACL_MAX_BYTES = 4096
 
@@ -109,8 +109,8 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
 }
 
 /**
- * Applies changed subtrees to the open connections. A connection that has lost a subtree is closed,
- * because it may still have watches there.
+ * Applies changed subtrees to the open connections. If a user has lost access to a subtree, the
+ * user's connections are closed, because they may still have watches in that subtree.
  */
 export function updateConfinements(pipeline: Pipeline): void {
   pipeline.turn(() => {

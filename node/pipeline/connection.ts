@@ -38,8 +38,9 @@ export interface Transport {
    */
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   /**
-   * The bytes that the operating system hasn't accepted yet. If they reach `SMALL_OUTPUT_BYTES`,
-   * the transport's owner calls `Pipeline.drained` once they have been sent.
+   * The bytes that the operating system hasn't accepted yet. If this number reaches
+   * `SMALL_OUTPUT_BYTES`, the transport's owner must call `Pipeline.drained` once those bytes have
+   * been sent.
    */
   queuedBytes(): number
   /** The number of bytes that the transport has received while it was paused. */
@@ -118,11 +119,11 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
  * reading from its socket.
  */
 export const QUEUED_MAX_BYTES: number = 32 << 10
-/** The memory of a chunk besides its bytes. */
+/** The memory overhead of one received chunk, in addition to its data. */
 const CHUNK_BYTES = 256
 /**
- * When a connection's pending notifications exceed this size, they are sent without waiting for the
- * end of the turn.
+ * When a connection's pending notifications exceed this size, they are sent at once. Normally they
+ * are sent when the member has finished handling the current I/O event.
  */
 const EVENTS_LEAVE_BYTES = 64 << 10
 
@@ -130,14 +131,17 @@ const EVENTS_LEAVE_BYTES = 64 << 10
 const PLAIN_BYTES: number = 10 << 10
 const TLS_BYTES: number = 64 << 10
 const ID_BYTES = 64
-/** The share of the session timeout after which a ping is overdue. Clients ping after a third. */
+/**
+ * A client's ping counts as overdue after this share of the session timeout. Clients normally ping
+ * after a third of the timeout.
+ */
 const SILENT_PART = 0.4
 
 /** The state of a connection. */
 export const Phase = {
   /** The connection hasn't sent a ConnectRequest yet, and may send a four-letter word instead. */
   fresh: 0,
-  /** Its session is being created or checked; no frames are taken. */
+  /** The connection's session is being created or checked. No requests are processed meanwhile. */
   attaching: 1,
   attached: 2,
   /** Pending output is still sent; nothing more is read. */
@@ -164,7 +168,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   readonly ids: Id[]
   /** The memory of the identities that the client has added. */
   idBytes = 0
-  /** Set from the first SASL token on. */
+  /** The state of the SASL exchange. Undefined until the client sends its first SASL token. */
   sasl: SaslSide | undefined = undefined
   /** Set if its SASL user is confined (`confinement.ts`). */
   subtrees: Subtrees | undefined = undefined
@@ -190,8 +194,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Whether `drop` has been called. */
   isDropped = false
   /**
-   * Why the socket was lost. It is set while the connection waits for one last turn, to execute the
-   * requests that arrived before.
+   * The reason why the socket was lost. It is set only until the member has executed the requests
+   * that arrived before the loss.
    */
   brokenBy: string | undefined = undefined
   readonly usage: Usage = new Usage()
@@ -238,7 +242,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return `${this.remote.address}:${this.remote.port}`
   }
 
-  /** The schemes that give `ids` their meaning. */
+  /** The authentication schemes that are used to match `ids` against ACL entries. */
   get schemes(): Schemes {
     return this.#owner.schemes
   }
@@ -260,7 +264,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /**
    * Takes bytes from the socket. `chunk` may be kept without being copied. A ConnectRequest, a
-   * four-letter word and the first parts of a long request never wait for a turn.
+   * four-letter word and the first parts of a long request are handled at once, even if other
+   * clients are waiting to be served.
    */
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
@@ -298,7 +303,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#owner.onBadLength(this, length, bytes)
   }
 
-  /** Takes no further frames. The client may close its side and still wait for output. */
+  /**
+   * Stops processing requests from this connection. The client may close its sending side and still
+   * wait for output.
+   */
   stopFrames(): void {
     this.#cutter.pause()
   }
@@ -393,7 +401,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.pause(Pause.turn)
   }
 
-  /** Whether requests or replies are left that need the member's time. */
+  /** Whether the member still has requests to execute or replies to send for this connection. */
   get hasWork(): boolean {
     if (this.#chunks !== undefined || this.#readAhead !== undefined) return true
     return this.waiting.peek()?.waits === 'turn' || this.hasLongReply || this.#hasRequestWith()
@@ -413,9 +421,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Whether to keep reading from the socket although the connection is paused. Reading ahead begins
-   * only when the socket's output is full, because all other pauses end without the client having
-   * to read anything.
+   * Whether to keep reading from the socket although the connection is paused. The member starts to
+   * read ahead only when the socket's send buffer is full. That is the only pause that can
+   * deadlock, because all other pauses end without the client having to read anything.
    */
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
@@ -481,8 +489,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Keeps the session alive in place of the client's pings, which aren't executed while the
-   * connection waits.
+   * Restarts the session's timeout while the connection is waiting. The client's pings aren't
+   * executed during the wait, so the session could otherwise expire.
    */
   keepSession(): void {
     const { session } = this
@@ -497,8 +505,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
     output.addEvent(frame, length)
     this.stats.sent++
     this.#owner.ranking.counts?.event(this, frame, length)
-    // One transaction may cause thousands of events for thousands of clients. Sending them early
-    // lets the clients read meanwhile.
+    // One transaction may cause thousands of events for thousands of clients. Send the events
+    // early, so that the clients can read them while the rest are still being produced.
     if (output.length > EVENTS_LEAVE_BYTES) output.flush()
     else output.flushIfLarge()
   }

@@ -16,8 +16,8 @@ export const DRAIN_IDLE_MS = 100
 export const DRAIN_PAUSE_MS = 10
 /**
  * How long the member waits for a client to pause between requests. After that, a client that
- * always sends its next request at once is disconnected right after a reply. Its library may notice
- * the end of the connection before it sends that request.
+ * always sends its next request at once is disconnected right after a reply. With luck, the client
+ * library notices the closed connection before it sends the next request.
  */
 export const DRAIN_PAUSE_WAIT_MS = 1000
 /**
@@ -47,7 +47,10 @@ export class Drain {
     pipeline.isServing = false
   }
 
-  /** Returns true when no connection is left. Call it right after the sockets were read. */
+  /**
+   * Returns true when no connection is left. Call this right after the sockets were read, so that a
+   * client that has just sent a request doesn't look idle.
+   */
   poll(nowMs: number): boolean {
     const { connections } = this.#pipeline
     const tookMs = nowMs - this.#startedMs
@@ -82,7 +85,10 @@ export class IdleCloser {
   #closedWithReply = 0
   #isReading = true
 
-  /** Takes over `pipeline.onFlushed`, even from an earlier closer. */
+  /**
+   * Sets `pipeline.onFlushed` to this closer's callback, replacing the callback of any earlier
+   * closer.
+   */
   constructor(
     pipeline: Pipeline,
     connections: ReadonlySet<Connection>,

@@ -20,7 +20,10 @@ export class RoleTasks {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
   #expiry: Alarm | undefined = undefined
-  /** Increases with each role, so that a pending check from one role doesn't run in the next. */
+  /**
+   * A counter that increases with each role change. It keeps a check that was scheduled in one role
+   * from running in the next role.
+   */
   #generation = 0
   #reaper: Reaper | undefined = undefined
   #closer: SessionCloser | undefined = undefined

@@ -14,20 +14,22 @@ import type { EventLoop } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
 
 /**
- * The length of a slice. It is long enough that the cost of a round of the event loop, and of its
- * write to the transaction log, hardly matters.
+ * The length of a slice, which is the time for which clients are served before the event loop
+ * continues. Each round of the event loop has a fixed cost, including one write to the transaction
+ * log. A slice is long enough to make that cost negligible.
  */
 export const SLICE_MS = 5
 /**
- * The shortest turn. The waiting connections share a slice, but shorter turns would spend most of
- * their time on system calls.
+ * The minimum length of one connection's turn. A slice is divided among the waiting connections,
+ * but with turns shorter than this, most of the time would go to system calls.
  */
 export const TURN_MIN_MS = 0.25
 /**
- * The length of a slice relative to the preceding break. While new connections are waiting to be
- * accepted, connected clients still get a quarter of the time. New connections get more, because
- * connected clients are only slowed down, whereas a client in the listen backlog may lose its
- * session, and a probe behind it may time out.
+ * The length of a slice (in which connected clients are served), relative to the preceding break
+ * (in which new connections are accepted). While new connections are waiting to be accepted,
+ * connected clients still get a quarter of the time. New connections get more, because connected
+ * clients are only slowed down, whereas a client in the listen backlog may lose its session, and a
+ * probe behind it may time out.
  */
 const SLICE_PER_BREAK: number = 1 / 3
 /**
@@ -46,25 +48,27 @@ export const BREAK_MAX_MS = 250
  */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
 /**
- * Connected clients may use this much time in each break, so that a reconnect storm doesn't hold
- * them up.
+ * The time for which connected clients are still served during each break between slices. It keeps
+ * a reconnect storm from blocking them.
  */
 const SERVED_PER_BREAK_MS = 1
 
 /**
- * The time that a connection has used fades to about a third within this period. If usage were
- * remembered for longer, clients that have only just begun to flood the member would rank ahead of
- * one that has always asked for little.
+ * A connection's recorded usage decays exponentially, to about a third within this period. If usage
+ * were remembered for longer, clients that have only just begun to flood the member would rank
+ * ahead of one that has always asked for little.
  */
 const FADE_MS = 200
 /**
- * The flat charge for the system calls of a turn. They aren't timed, because the kernel may run the
- * receiving process within them.
+ * The fixed time that a connection is charged for the system calls of one turn. We don't measure
+ * those calls, because the kernel may switch to the receiving process during a call, and the
+ * measurement would then include that process's time.
  */
 const SYSTEM_CALLS_MS = 0.05
 /**
- * The most time that a turn is charged for each byte that it has handled. Any time beyond that was
- * a garbage collection or a pause of the process, which must not lower the client's rank.
+ * The most time that a turn is charged for each byte that it has handled. We assume that any time
+ * beyond this limit was a garbage collection or a pause of the process. That isn't the client's
+ * fault, so it must not lower the client's priority.
  */
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /**
@@ -79,9 +83,9 @@ const MS_PER_WAITING_BYTE = 0.00003
 const FIRST_RANK_MS = 0.032
 const CROWD_RANK = 10
 /**
- * After a widespread notification or a reconnect storm, thousands of clients ask for little at the
- * same time. So after either event, a connection gets the worst rank, `CROWD_RANK`, for this many
- * turns.
+ * After a notification to many clients, or a reconnect storm, thousands of clients send small
+ * requests at the same time, and all of them would get a good rank. So after either event, a
+ * connection gets the worst rank, `CROWD_RANK`, for this many turns.
  */
 const CROWD_TURNS = 2
 
@@ -108,7 +112,10 @@ interface Client {
   readonly handledBytes: number
 }
 
-/** An event loop in which work takes no time, so that nothing ever waits. */
+/**
+ * An event loop whose clock stands still. Work seems to take no time, so no client ever has to wait
+ * for its turn.
+ */
 export const TIMELESS_LOOP: EventLoop = {
   monotonicMs: () => 0,
   cpuMs: () => 0,
@@ -156,7 +163,10 @@ export class FairQueue<T extends Client> {
     return this.#length
   }
 
-  /** Whether work may be done now: within a turn, or while the slice lasts and no client waits. */
+  /**
+   * Whether the caller may do work for a client now. It may while the client's turn lasts, or until
+   * the end of the slice if no other client is waiting.
+   */
   hasTime(nowMs: number = this.#loop.monotonicMs()): boolean {
     if (this.#state === 'idle') {
       this.#beginSlice(nowMs, SLICE_MS)
@@ -183,7 +193,10 @@ export class FairQueue<T extends Client> {
     return this.#beganMs - this.#readFromMs!
   }
 
-  /** Charges the client for its work. Call this before its output is sent. */
+  /**
+   * Adds the time since `begin` to the client's usage. Call this before the client's output is
+   * sent.
+   */
   end(hasWorked: boolean): void {
     const client = this.#running!
     const { usage } = client
@@ -298,8 +311,9 @@ export class FairQueue<T extends Client> {
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
     const cpuMs = this.#loop.cpuMs()
-    // Start the limits only after the first round of the break. That round handles everything that
-    // arrived during the slice, and could use up the whole break.
+    // Start counting towards the limits of the break only after its first round of the event loop.
+    // That round handles everything that arrived during the slice, and could use up the whole break
+    // by itself.
     if (this.#breakRounds++ === 0) {
       this.#breakEndMs = nowMs + BREAK_MAX_MS
       const firstRoundMs = cpuMs - this.#breakBeganCpuMs

@@ -19,7 +19,10 @@ function refusalReason(pipeline: Pipeline, length: number, bytes: Uint8Array): s
 
 const WORD_BYTES = 4
 const ARGUMENT_BYTES = 8
-/** Telnet sends this on a break. The connection is closed. */
+/**
+ * The bytes that telnet sends when its user interrupts it. The member closes the connection when it
+ * receives them.
+ */
 const TELNET_BREAK = 0xfff4fffd | 0
 
 /** The first four bytes of a connection may be a four-letter word (client.md "Frames"). */
@@ -39,8 +42,8 @@ export function onBadLength(
   connection.stats.received++
   pipeline.stats.packetsReceived++
   if (answer === undefined) {
-    // Browsers, probes and scanners send text. Reporting that as a frame length would wrongly
-    // suggest raising a limit.
+    // Browsers, probes and scanners send text. If we reported their text as a frame that is too
+    // long, administrators would wrongly conclude that they should raise a limit.
     const isText = /^[ -~]+$/.test(word)
     const what = `it begins with "${word}", which is neither a request nor a four-letter word`
     connection.refuse(isText ? what : refusalReason(pipeline, length, bytes))
@@ -99,13 +102,15 @@ function sendSlice(
       out.length = encodeUtf8(part, out.bytes, at)
       connection.output.flushIfLarge()
     }
-    // The client still reads its answer, so it counts as heard from.
+    // The client is still reading its answer, so treat it as active and don't let the connection
+    // time out.
     connection.heardAtMs = pipeline.time.nowMs
     if (!isLast) return
     pipeline.stats.packetsSent++
     connection.endAfterFlush(`answered ${word}`)
   } catch (error) {
-    // Clients choose the length of paths, so a line may exceed the longest possible string.
+    // An error here needn't be a bug. Clients choose the length of paths, so a line of the answer
+    // may exceed the maximum length of a JavaScript string.
     if (error instanceof InvariantError) throw error
     connection.refuse(`${word} has no answer: ${String(error)}`)
   }

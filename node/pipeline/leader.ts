@@ -93,16 +93,16 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
   }
   const data = encodeRevalidated(id, isValid)
-  // Apache's learners ignore the zxid. Ours use it to tell that the session's transactions up to
-  // this zxid belong to an earlier connection, not to the new one.
+  // Apache's learners ignore the zxid. Our learners use it to recognise that the session's
+  // transactions up to this zxid were requested by an earlier connection, and not by the new one.
   const zxid = pipeline.lastProposed
   const answer = { type: PacketType.revalidate, zxid, data, authinfo: null }
   pipeline.ports.ensemble?.answer(link, answer)
 }
 
 /**
- * Handles the sessions that a learner has heard from. An observer master passes them on to the
- * leader.
+ * Handles a learner's report of the sessions whose clients it has heard from. An observer master
+ * passes the report on to the leader.
  */
 export function onTouches(pipeline: Pipeline, link: number, touches: Uint8Array): void {
   try {

@@ -193,8 +193,8 @@ function sendRevalidate(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  // Replace a long path with `/`, and leave out long ids. No leader reads them for a sync, and they
-  // would fill the link.
+  // If the request is large, send `/` as its path and leave out the client's ids. No leader reads
+  // the path or the ids of a sync, so they would only use up bandwidth.
   const isLong = request.length + connection.idBytes > UNWEIGHED_BYTES
   const body = new Reader(isLong ? ROOT_PATH : request.subarray(REQUEST_HEADER_BYTES))
   const ids = isLong ? [] : connection.ids

@@ -66,14 +66,15 @@ export function admitLocalWrite(
   xid: number,
   type: number,
 ): boolean {
-  // Without a quorum the write is refused later, and the session stays local.
+  // In read-only mode, don't upgrade the session. The write will be refused later anyway, because
+  // there is no quorum.
   if (pipeline.role === 'readOnly' || !ownsEphemerals(type, pipeline.reader)) return true
   if (pipeline.config.sessions.localUpgradingEnabled) {
     upgrade(pipeline, session)
     return true
   }
-  // A leader or standalone server makes this check in ops/create.ts, in the right order with its
-  // other checks.
+  // Only a learner refuses the ephemeral znode here. A leader or standalone server refuses it in
+  // ops/create.ts, so that the error comes in the right order among its other checks.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
   answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false

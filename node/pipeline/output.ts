@@ -63,8 +63,8 @@ export class Output<Client extends Receiver> {
   #inserts: Insert[] | undefined = undefined
   #queue: Ring<Stream> | undefined = undefined
   /**
-   * The number of bytes at the start of the queue that have passed the gate. The bytes after them
-   * are still withheld (`#withheldBytes`).
+   * The number of bytes at the start of the queue that the `SendGate` has allowed to be sent. The
+   * bytes after them are still withheld (`#withheldBytes`).
    */
   #passedBytes = 0
   #withheldBytes = 0
@@ -73,13 +73,19 @@ export class Output<Client extends Receiver> {
   #copiedBytes = 0
   #sentBytes = 0
   #longestBytes = 0
-  /** The last piece, if the socket could not take all of it at once. */
+  /**
+   * The buffer of the last piece of output, if the socket couldn't send all of it at once and still
+   * uses the buffer.
+   */
   #lentPiece: Writer | undefined = undefined
   /** Shared bytes that the socket has not finished sending. */
   #lentShared: SharedBytes | undefined = undefined
   /** The size of `#lentShared` after `close`, when the cache no longer counts it. */
   #abandonedBytes = 0
-  /** True if the buffer has only notifications, which wait for the connection's turn. */
+  /**
+   * True if the buffer holds only notifications, and sending them was postponed until the
+   * connection's next turn.
+   */
   #isPostponed = false
   #isClosed = false
 
@@ -160,14 +166,15 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * If the member is busy, postpones a buffer that has only notifications. Returns whether it was
-   * postponed. Later notifications are added to the same buffer, and a reply sends them along, so
-   * the order stays the same.
+   * If the member is busy and the buffer holds only notifications, postpones sending them until the
+   * connection's next turn. Returns whether it did so. The order of the output doesn't change:
+   * later notifications are appended to the same buffer, and the next reply flushes the whole
+   * buffer.
    */
   postponeIfBusy(): boolean {
     if (this.#queue !== undefined || this.#isClosed) return false
-    // Don't postpone for a client that isn't reading, because its output must count towards its
-    // limit at once.
+    // Don't postpone sending if the client isn't reading. Its output must count towards its limit
+    // for unread output right away.
     if (this.#client.socketBytes() > SMALL_OUTPUT_BYTES) return false
     return (this.#isPostponed = this.#client.yieldIfBusy())
   }
@@ -194,7 +201,10 @@ export class Output<Client extends Receiver> {
     return this.#inserts?.reduce((sum, { stream }) => sum + stream.leftBytes, 0) ?? 0
   }
 
-  /** Sends large output early, because one turn may produce output for thousands of connections. */
+  /**
+   * Sends large output right away instead of at the end of the turn. One turn may produce output
+   * for thousands of connections, and buffering all of it would take too much memory.
+   */
   flushIfLarge(): void {
     if (this.#buffer !== undefined && this.#owner.outputs.isLarge(this.#buffer)) this.flush()
   }
@@ -267,7 +277,10 @@ export class Output<Client extends Receiver> {
     return Math.min(maxBytes, this.#owner.memory.allowanceBytes)
   }
 
-  /** Bypasses the queue if the buffer and one shared insert can leave in a single piece. */
+  /**
+   * Sends the buffer and its one shared value or list directly, without queueing them, if they fit
+   * into a single write.
+   */
   #sendWithShared(buffer: Writer): boolean {
     const { gate, memory, outputs } = this.#owner
     if (this.#queue !== undefined || this.#inserts?.length !== 1 || outputs.isCrowded) return false
@@ -286,7 +299,8 @@ export class Output<Client extends Receiver> {
 
   #enqueue(buffer: Writer, hasReply: boolean): void {
     const { gate, memory, outputs } = this.#owner
-    // The beginning of a long list needs no copy if it can leave at once.
+    // If the beginning of a long list can be sent right away, send it directly instead of copying
+    // it into the queue.
     const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
     let from = headBytes > PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
     const isFree = from === 0 || this.#send(buffer, from)
@@ -308,8 +322,8 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Copies bytes into the queue. It doesn't keep a borrowed buffer, which may be far larger than
-   * its content.
+   * Copies bytes into the queue. Keeping the borrowed buffer itself would waste memory, because the
+   * buffer may be far larger than its content.
    */
   #copy({ bytes }: Writer, from: number, to: number): void {
     if (from === to) return

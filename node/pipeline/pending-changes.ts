@@ -383,8 +383,9 @@ export class PendingChanges {
   }
 
   /**
-   * Marks the digest as outdated. It is computed when the transaction is complete: the parts of a
-   * multi may change one znode thousands of times, and its value may be long.
+   * Marks the digest as outdated. The digest is recomputed only once, when the transaction is
+   * complete. Doing it after each change would be slow, because a multi may change one znode
+   * thousands of times, and the znode's value may be long.
    */
   #redigest(node: PendingNode): void {
     if (node.isUndigested || !this.#tree.options.digestEnabled) return

@@ -28,7 +28,10 @@ export class PendingNode {
   readonly view: DataView
   readonly start: number
   readonly length: number
-  /** The transaction that last changed the znode, or 0 while it is the same as in the tree. */
+  /**
+   * The zxid of the pending transaction that last changed the znode, or 0 if the znode is still the
+   * same as in the tree.
+   */
   zxid: Zxid
   exists = true
   childCount = 0
@@ -48,7 +51,10 @@ export class PendingNode {
   /** What the transaction `zxid` adds to the memory of the tree for this znode. */
   growthBytes = 0
   digest = 0
-  /** True if the digest is outdated, and the sum does not include it. */
+  /**
+   * True if this znode's digest has to be recomputed. Until then, the znode isn't included in the
+   * tree's pending digest.
+   */
   isUndigested = false
 
   constructor(
@@ -185,7 +191,8 @@ export class PendingTable {
       if (slots[hole] === undefined) return
       hole = (hole + 1) & mask
     }
-    // Shift back the entries that a lookup would no longer find across the hole.
+    // A lookup stops at the first empty slot. So move later entries back into the freed slot if
+    // they would otherwise become unreachable.
     let at = (hole + 1) & mask
     for (let next = slots[at]; next !== undefined; next = slots[at]) {
       if (((at - next.hash) & mask) >= ((at - hole) & mask)) {

@@ -152,7 +152,10 @@ export class Pipeline implements ConnectionOwner {
   readonly sessions: Sessions
   readonly connections: Set<Connection> = new Set()
   readonly gate: SendGate
-  /** True if the gate has a question for the leader that hasn't been sent yet. */
+  /**
+   * True if the `SendGate` has asked the leader to confirm a session, and that request hasn't been
+   * sent yet.
+   */
   #hasAsked = false
   /** Connections that have work, and wait for their turn. */
   readonly queue: FairQueue<Connection>
@@ -240,8 +243,9 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Continues from `database`, without known sessions and without pending changes. Call this only
-   * while the tree matches its zxid exactly, because the digest checks start from it.
+   * Switches to `database`, and forgets all sessions and pending changes. The tree must contain
+   * exactly the transactions up to its last zxid, because the digest checks use it as their
+   * starting point.
    */
   startOver(database: Database): void {
     invariant(this.proposed.length === 0, 'a database is replaced while nothing is on its way')
@@ -439,9 +443,10 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Keeps alive the sessions whose requests this member is making wait, so that they don't expire
-   * because of that. Call this before a session's silence is judged or reported. A client that
-   * doesn't read its replies is excluded, because it causes its own wait.
+   * Restarts the timeouts of sessions whose requests are waiting for this member, so that the wait
+   * can't make them expire. Call this before checking sessions for expiry, and before reporting
+   * them to the leader. A client that doesn't read its replies is excluded, because it causes its
+   * own wait.
    */
   keepWaitingSessions(): void {
     const { limits, queue } = this
@@ -470,7 +475,8 @@ export class Pipeline implements ConnectionOwner {
   closed(connection: Connection, reason: string, isRefused: boolean): void {
     this.connections.delete(connection)
     this.awaitingElection?.delete(connection)
-    // A socket that is ending keeps its output until it reports that it is closed.
+    // A socket that is being closed still holds its unsent output, so that memory stays counted
+    // until the socket reports that it has closed.
     const hasSocket =
       connection.phase === Phase.ending && connection.transport.reportsClose === true
     if (!hasSocket && connection.queuedBytes() === 0) this.memory.forget(connection)

@@ -54,8 +54,9 @@ export function prepareWrite(
     record = operation.read(keptReader, type)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
-    // For an unreadable request, Apache logs an error transaction under the current zxid, so we
-    // just reply. Only a multi gets a new zxid, and so a transaction.
+    // For an unreadable request, Apache logs an error transaction without using a new zxid. So we
+    // only reply with the error, and create no transaction. The exception is an unreadable multi,
+    // which gets a new zxid and therefore needs a transaction.
     if (type !== OpCode.multi || error instanceof NoTransaction) {
       answerInTurn(pipeline, connection, xid, ErrorCode.marshallingError)
       return
@@ -248,8 +249,8 @@ function propose<Request>(
   pipeline.limits.taken(request)
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
-  // Each member may have one huge multi in flight, so the leader saves memory by keeping only the
-  // serialized entry.
+  // Drop the parsed form of a huge multi, and keep only its serialized log entry. Every member may
+  // have one such multi in flight, and the leader has to hold all of them in memory.
   if (isHugeMulti(body.type, request.bytes.length)) request.dropParsed()
   else pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)

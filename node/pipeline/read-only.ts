@@ -39,8 +39,9 @@ export function refuseNewSession(_pipeline: Pipeline, connection: Connection): v
 /**
  * Refuses to resume a session. A local session ends when its member changes roles. As in Apache,
  * the client is told that the session has expired. Otherwise it would keep asking for that session,
- * and never open a read-only one. That can't hit a live global session that this member doesn't
- * know: its client has seen a later zxid, and was already refused for that.
+ * and never open a read-only one. This answer never wrongly expires a live global session that this
+ * member doesn't know. The client of such a session has seen a later zxid than this member, so it
+ * was already refused for that reason.
  */
 export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
   if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {

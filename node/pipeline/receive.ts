@@ -43,7 +43,8 @@ export function onFrame(
   const type = reader.int()
   const { stats } = connection
   stats.lastOperation = type
-  // Pings and other special requests don't overwrite the last real request in the statistics.
+  // Don't record the xids of pings and other special requests, so that the statistics keep showing
+  // the last real request.
   if (xid >= 0) stats.lastCxid = xid
   return admit(pipeline, connection, xid, type)
 }
@@ -111,8 +112,8 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
 }
 
 /**
- * The check whether a connection must yield reads the clock, so it runs only once in this many
- * cheap requests. This must be a power of two.
+ * Checking whether a connection must yield to other clients means reading the clock. So for cheap
+ * requests, the check runs only once in this many requests. The number must be a power of two.
  */
 export const REQUESTS_PER_CHECK = 16
 /**
@@ -132,8 +133,8 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
 }
 
 /**
- * Whether a read must wait until there is room for its reply. A read that is repeated after a
- * change of roles can't wait, because a write may follow it.
+ * Whether a read must wait until there is enough memory for its reply. A read that is executed
+ * again after a role change must not wait, because a write may be queued right behind it.
  */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
@@ -294,8 +295,9 @@ function dispatchLocalWrite(
     session.isCloseAsked = true
     defer(pipeline, connection)
   } else if (session.isCloseAsked) {
-    // Refuse the write. It might upgrade the session, and the pending close would then leave that
-    // global session open.
+    // Refuse the write, because the session is being closed. The write might upgrade the session to
+    // a global one, and the pending close of the local session would leave that global session
+    // open.
     answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (admitLocalWrite(pipeline, connection, session, xid, type)) {
     pipeline.roleStages.write(pipeline, connection, operation, xid, type)

@@ -113,7 +113,10 @@ interface DeferredAnswer {
   readonly receivedAtMs: number
 }
 
-/** What a heavy request adds to its connection (`Limits.weigh`). */
+/**
+ * The estimated memory of a heavy request, which counts towards its connection's limit
+ * (`Limits.weigh`).
+ */
 interface Weight {
   readonly connection: Connection
   readonly weight: number

@@ -27,7 +27,10 @@ import { oldestForwarded } from './sent-to-leader.ts'
 /** An established role, and what it means for earlier requests. */
 export interface EstablishedEpoch {
   readonly epoch: number
-  /** True if everything from earlier epochs that will ever be committed has been delivered here. */
+  /**
+   * True if this member has applied every transaction of earlier epochs that will ever be
+   * committed.
+   */
   readonly isHistoryWhole: boolean
 }
 
@@ -50,8 +53,8 @@ export function suspend(pipeline: Pipeline): void {
 export function loseRole(pipeline: Pipeline, reason: string): void {
   suspend(pipeline)
   const { connections, database, lastRole, ports } = pipeline
-  // Keep the first loss, because the database may be replaced between two roles. What matters is
-  // the database from which the clients were last served.
+  // If several roles end in a row, keep the record of the first one. It has the database from which
+  // the clients were last served, and that database may be replaced between two roles.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
     if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
@@ -70,7 +73,7 @@ export function abandon(pipeline: Pipeline, reason: string): void {
   forgetRequests(pipeline)
 }
 
-/** Replaces the tree between two roles. Clients keep neither their watches nor their requests. */
+/** Replaces the tree between two roles. Clients lose their watches and their pending requests. */
 export function useDatabase(pipeline: Pipeline, database: Database): void {
   pipeline.database = database
   abandon(pipeline, 'what it watches was replaced')
@@ -154,10 +157,10 @@ function closeReason(
 }
 
 /**
- * Whether a connection can wait for the next role. It can't if it has a local session, which ends
- * with the role. It also can't if it waits for one of this member's own proposals, because the
- * frame isn't kept for resending. A client that is re-attaching here should wait, because it may be
- * coming from a hanging leader, and would go back there if it were refused.
+ * Whether a connection can stay open until the member has its next role. It can't if it has a local
+ * session, which ends with the role. It also can't if it waits for one of this member's own
+ * proposals, because the frame isn't kept for resending. A client that is re-attaching here should
+ * wait, because it may be coming from a hanging leader, and would go back there if it were refused.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection

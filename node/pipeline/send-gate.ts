@@ -1,9 +1,9 @@
 /**
  * Decides when output may go to a client (docs/internals/sessions.md). Every frame that a client
- * receives makes it believe that it is connected for another two thirds of its timeout. So output
- * leaves only while no leader can expire the session within that time, and is withheld otherwise. A
- * session without ephemeral znodes holds no lock, and gets its output for as long as the member
- * serves.
+ * receives makes it believe that it is connected for another two thirds of its timeout. So the
+ * member sends output only if no leader can expire the session within that time. Otherwise it
+ * withholds the output. A session without ephemeral znodes holds no lock, and gets its output for
+ * as long as the member serves.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Config } from '../config/config.ts'
@@ -32,7 +32,10 @@ export class SendGate {
   readonly #tickMs: number
   /** Connections with withheld output. */
   readonly #waiting = new Set<Connection>()
-  /** Connections whose last ping came within the send window, as those of the Java client do. */
+  /**
+   * The connections whose last ping arrived in time, before the member would have begun to withhold
+   * their output. The Java client's pings always do.
+   */
   readonly #punctual = new WeakSet<Connection>()
   /**
    * For each connection, the due time of the last ping that this member has assumed without
@@ -41,7 +44,10 @@ export class SendGate {
   readonly #assumedPingMs = new WeakMap<Connection, number>()
   /** The end of the member's lease. A standalone member needs none. */
   #endMs = Number.POSITIVE_INFINITY
-  /** Until when sessions that need no lease are served. */
+  /**
+   * The time until which the member keeps serving sessions that need no lease, which are those
+   * without ephemeral znodes.
+   */
   #serviceEndMs = Number.POSITIVE_INFINITY
   /** True if this member is a learner, and its leader confirms sessions. */
   #asksLeader = false
@@ -62,8 +68,9 @@ export class SendGate {
     this.#endMs = endMs
     this.#serviceEndMs = serviceEndMs
     this.#asksLeader = asksLeader
-    // After a gap in the lease, the leader must confirm every session again, because it doesn't
-    // wait for the reports of a member whose lease has ended.
+    // If this member's lease has lapsed, the leader must confirm every session again. The leader
+    // doesn't wait for reports from a member without a lease, so it may have expired some sessions
+    // meanwhile.
     if (hasLapsed && this.#hasLease) for (const each of this.#owner.connections) this.doubt(each)
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
   }
@@ -80,8 +87,8 @@ export class SendGate {
   needsLease({ id, isClosing }: Session): boolean {
     const { config, database } = this.#owner
     if (!config.sessions.hasLockGuarantee) return false
-    // A session that is ending still counts, even without znodes, because many ephemeral znodes are
-    // deleted in steps before the session ends.
+    // A session that is ending needs the lease even if it has no ephemeral znodes left. Its znodes
+    // may have been deleted in steps, before the transaction that ends the session.
     if (isClosing || database.sessions.get(id) === ENDING_TIMEOUT_MS) return true
     return database.tree.ephemerals.countOf(id) > 0
   }
@@ -119,7 +126,8 @@ export class SendGate {
 
   /**
    * Records that the leader has confirmed the session and restarted its timeout. `doubt` is the
-   * value of `connection.doubt` when the member asked. A newer doubt stays in place.
+   * value of `connection.doubt` when the member asked. If the session was marked as doubtful again
+   * since then, it still needs another confirmation.
    */
   confirmed(connection: Connection, doubt: Connection['doubt']): void {
     if (connection.doubt !== doubt) return
@@ -137,10 +145,10 @@ export class SendGate {
   }
 
   /**
-   * Tries to open the gate for withheld output, and returns whether it is open. A late reply
-   * restarts the session's timeout, because some clients do not ping while they wait for a reply. A
-   * notification must not restart it, or notifications would keep the session of a dead client
-   * alive.
+   * Tries to make it safe to send the connection's withheld output, and returns whether the output
+   * may be sent now. A late reply restarts the session's timeout, because some clients do not ping
+   * while they wait for a reply. A notification must not restart it, or notifications would keep
+   * the session of a dead client alive.
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
@@ -168,10 +176,11 @@ export class SendGate {
 
   /**
    * Some clients, such as the Rust crate `zookeeper`, ping only after two thirds of their timeout.
-   * For them, the member acts as if a ping had arrived at the end of the send window, but only once
-   * until it hears from the client again. The session's expiry moves by as much as the window does,
-   * so this is safe for any client. It is skipped for a client that is known to ping in time, where
-   * it would only delay the expiry.
+   * For them, the member acts as if a ping had arrived at the moment when it would begin to
+   * withhold their output (the end of the send window), but only once until it hears from the
+   * client again. The session's expiry moves by as much as the window does, so this is safe for any
+   * client. It is skipped for a client that is known to ping in time, where it would only delay the
+   * expiry.
    */
   #assumePing(connection: Connection, session: Session): void {
     if (this.#punctual.has(connection) || this.#isPingAssumed(connection)) return

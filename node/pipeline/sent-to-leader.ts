@@ -45,7 +45,10 @@ export class SentToLeader {
   readonly #relayed = new Map<SessionId, number>()
   readonly #beforeReport: () => void
 
-  /** `beforeReport` is called before each PING reply is built, and may still touch sessions. */
+  /**
+   * `beforeReport` is called before each PING reply is built. Sessions that it touches are still
+   * included in that reply.
+   */
   constructor(beforeReport: () => void = () => {}) {
     this.#beforeReport = beforeReport
   }

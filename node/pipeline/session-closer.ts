@@ -12,7 +12,10 @@ import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 
 /** The limit of deletions in flight. A session with fewer znodes ends in one transaction. */
 export const CLOSED_AT_ONCE_MAX = 5000
-/** A deletion holds several copies of its path, so a longer path counts as several deletions. */
+/**
+ * Paths up to this length count as one deletion. A longer path counts as several, because each
+ * deletion keeps several copies of its path in memory.
+ */
 const USUAL_PATH_BYTES = 256
 const POLL_MS = 1
 
@@ -63,8 +66,8 @@ export class SessionCloser implements Closer {
   }
 
   /**
-   * Stops when the role ends. The next leader finishes the sessions whose end is recorded, and lets
-   * the others expire.
+   * Stops when the role ends. If the log already records that a session is ending, the next leader
+   * finishes closing it. The other queued sessions are left to expire.
    */
   stop(): void {
     this.#alarm?.cancel()
@@ -76,7 +79,8 @@ export class SessionCloser implements Closer {
       for (let next = queue.peek(); next !== undefined; next = queue.peek()) {
         if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)
         else if (this.#inFlight > 0) return
-        // A large session takes turns with the others.
+        // Delete some znodes of this large session, and move it to the back of the queue, so that
+        // it doesn't hold up the other sessions.
         else queue.push(this.#deleteSome(queue.shift()!))
       }
     })
@@ -94,8 +98,9 @@ export class SessionCloser implements Closer {
   }
 
   #deleteSome(closing: Closing): Closing {
-    // Record the ending first. Otherwise the client could continue under the next leader, without
-    // some of its znodes.
+    // Record that the session is ending before deleting any of its znodes. Otherwise, after a
+    // leader change, the client could resume the session although some of its ephemeral znodes are
+    // gone.
     if (!closing.isRecorded) proposeEnding(this.#pipeline, closing.id)
     closing.isRecorded = true
     // Use only half of the limit, so that small sessions can end meanwhile.

@@ -6,9 +6,9 @@ import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * Apache's Java client also fails any request that is made in the 100 ms after its connection was
- * closed. So the member closes a connection shortly after a reply, when the client is probably
- * starting a pause, or when the client has been silent for a long time.
+ * Apache's Java client fails the requests in flight when its connection is closed, and also any
+ * request made in the next 100 ms. So the member closes a connection shortly after a reply, when
+ * the client is probably starting a pause, or when the client has been silent for a long time.
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500
@@ -87,8 +87,9 @@ export function ownsEphemerals({ database }: Pipeline, { sessionId }: Connection
 }
 
 /**
- * Chooses up to `size` items at random. Any fixed order could choose the same clients each time,
- * and those might know no other member and always come back.
+ * Chooses up to `size` items at random. With a fixed order, we could disconnect the same clients
+ * every time. If those clients know no other member, they would always come back, and no load would
+ * move.
  */
 function sample<T>(items: readonly T[], size: number, random: Random): Set<T> {
   const chosen = new Set<T>()

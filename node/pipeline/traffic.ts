@@ -23,8 +23,8 @@ interface Namespace {
 /** The most namespaces that are cached. Beyond that, the cache is cleared. */
 const REMEMBERED_MAX = 1000
 /**
- * The minimum time between log lines about a quota, because a client that exceeds one does so with
- * every write.
+ * The minimum time between log lines about a quota. A client that exceeds a quota does so with
+ * every write, and would otherwise flood the log.
  */
 const QUOTA_LOG_MS = 1000
 const SLASH = 0x2f

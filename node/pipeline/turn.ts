@@ -38,8 +38,8 @@ export class TurnTime {
 }
 
 /**
- * A turn sends notifications and large replies to this many connections at once. On a busy member,
- * the others wait for a turn of their own.
+ * One `Pipeline.turn` sends notifications and large replies to at most this many connections right
+ * away. If the member is busy, any further connections wait in the `FairQueue`.
  */
 export const SENT_AT_ONCE = 16
 /**
@@ -50,8 +50,8 @@ const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
 const REUSED_MAX_BYTES = 256 * 1024
 /**
- * Limit for all idle writers together: one notification may go to thousands of connections in a
- * turn.
+ * The limit for the total size of the writers that are kept for reuse. There can be thousands of
+ * them, because a single notification may go to thousands of connections at once.
  */
 const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
 

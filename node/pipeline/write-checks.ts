@@ -91,9 +91,9 @@ export class WriteChecks {
   }
 
   /**
-   * Checks that the session may still make requests, and returns `ok` or the error. With
-   * `mustBeGlobal`, the session will own the znode, so it can't be a learner's local session. If it
-   * is unknown here, it has ended.
+   * Checks that the session may still make requests, and returns `ok` or the error. Set
+   * `mustBeGlobal` if the session will own an ephemeral znode. Such a session can't be a learner's
+   * local session, so if this member doesn't know it, it must have ended.
    */
   checkSession(requester: Requester, mustBeGlobal: boolean = false): ErrorCode {
     if (requester.isInternal) return ErrorCode.ok

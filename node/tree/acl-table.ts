@@ -11,7 +11,7 @@ import type { Writer } from '../../lib/wire/writer.ts'
  */
 export const OPEN_ACL_ID = -1
 
-/** The heap memory for the objects of a list, and for those of each entry. */
+/** The estimated heap memory for the objects of one ACL, and for each entry in it. */
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
 /**
@@ -36,8 +36,8 @@ export function writeAclEntry(writer: Writer, { id, list }: AclTableEntry): void
 }
 
 /**
- * Stores each distinct ACL once, so that a znode only needs a small id. Ids are local to this
- * member and to a snapshot.
+ * Stores each distinct ACL once, so that a znode only needs a small id. The same ACL may have a
+ * different id on another member, or in another snapshot.
  */
 export class AclTable {
   readonly #byId = new Map<number, Entry>()
@@ -48,8 +48,8 @@ export class AclTable {
   #storedBelowId = 0
   #footprintBytes = 0
   /**
-   * True while a snapshot is being loaded. An unused list may then still belong to a znode that
-   * comes later.
+   * True while a snapshot is being loaded. An ACL that no znode uses must be kept during that time,
+   * because a znode later in the snapshot may use it.
    */
   #isLoading = false
 
@@ -69,7 +69,10 @@ export class AclTable {
     return this.#byKey.get(key) === undefined ? footprintOf({ list, key }) : 0
   }
 
-  /** The memory of a list, divided among the znodes that have it. */
+  /**
+   * Returns one znode's share of the memory of an ACL. The memory is divided evenly among all
+   * znodes that use the ACL.
+   */
   bytesPerUser(id: number): number {
     const entry = this.#byId.get(id)
     return entry === undefined ? 0 : footprintOf(entry) / Math.max(1, entry.users)
@@ -91,9 +94,9 @@ export class AclTable {
   }
 
   /**
-   * Counts one more user of an id from a snapshot, and returns the id that the znode gets. If the
-   * snapshot has no list with this id, the znode gets `LOST_ACL`, unless the replay of the log
-   * repairs it (disk.md "Lost ACLs").
+   * Records that one more znode of a snapshot uses the ACL with this id, and returns the ACL id to
+   * store in that znode. If the snapshot has no list with this id, the znode gets `LOST_ACL`,
+   * unless the replay of the log repairs it (disk.md "Lost ACLs").
    */
   acquireStored(id: number): number {
     if (id === OPEN_ACL_ID) return id
@@ -105,7 +108,7 @@ export class AclTable {
     return id
   }
 
-  /** The id of a list and the number of its znodes, if it is in the table. */
+  /** Returns the id of an ACL and the number of znodes that use it, if the ACL is in the table. */
   usageOf(list: readonly Acl[]): { readonly id: number; readonly users: number } | undefined {
     return this.#byId.get(this.#byKey.get(keyOf(list)) ?? OPEN_ACL_ID)
   }
@@ -171,7 +174,8 @@ export class AclTable {
 
   #drop(entry: Entry): void {
     this.#byId.delete(entry.id)
-    // A snapshot may have the same list under two ids.
+    // A snapshot may have the same ACL under two ids, so remove the key only if it points to this
+    // entry.
     if (this.#byKey.get(entry.key) === entry.id) this.#byKey.delete(entry.key)
     this.#footprintBytes -= footprintOf(entry)
   }

@@ -22,8 +22,8 @@ export const CHILD_BYTES = 16
 /** Arrays are allocated this much larger, so that most new children fit in. */
 const GROWTH: number = 9 / 8
 /**
- * A filter with a mark for the low bits of each removed id. Most children have no mark, so they
- * need no lookup in `#removed`.
+ * A quick filter for removed children, indexed by the low bits of their ids. A child without a mark
+ * here was not removed, which saves a lookup in `#removed` for most children.
  */
 const mayBeRemoved = new Uint8Array(4096)
 const FILTER_MASK = mayBeRemoved.length - 1
@@ -55,7 +55,10 @@ export class ChildList {
     return this.#sizeBytes
   }
 
-  /** Whether so much has changed since the last read that the list is not worth keeping. */
+  /**
+   * Whether so many children have changed since the last read that this cached list should be
+   * dropped instead of updated.
+   */
   get isOutdated(): boolean {
     return (this.#added?.size ?? 0) + (this.#removed?.size ?? 0) > 8 + this.#count / 4
   }
@@ -85,8 +88,8 @@ export class ChildList {
   }
 
   /**
-   * Returns the current names. Replies that are still being sent keep the older version of the
-   * names.
+   * Returns the current names. A reply that is still being sent is not affected by the update: it
+   * keeps the names that it started with.
    */
   names(account: MemoryAccount): SharedBytes {
     const old = this.#names

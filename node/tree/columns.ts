@@ -150,7 +150,10 @@ export class Columns {
     return this.get(id, Field.parent) === FREE
   }
 
-  /** Whether an id belongs to a record that is in use. It is safe to pass an outdated id. */
+  /**
+   * Whether an id belongs to a record that is in use. It is safe to pass the id of a record that
+   * has been freed.
+   */
   has(id: number): boolean {
     return (id & PAGE_MASK) < (this.#touched[id >>> PAGE_BITS] ?? 0) && !this.isFree(id)
   }
@@ -184,8 +187,8 @@ export class Columns {
   }
 
   /**
-   * The page that holds a record; its first word is at `base(id)`. It speeds up loops that read
-   * many fields.
+   * Returns the page that holds a record. The record's first word is at `base(id)`. A loop that
+   * reads many fields is faster if it looks up the page only once.
    */
   page(id: number): Int32Array {
     return this.#pages[id >>> PAGE_BITS]!
@@ -208,8 +211,8 @@ export class Columns {
 
   /**
    * Moves records from the highest pages into free places in the lowest ones, in steps. `relocate`
-   * may `move` the record, and must then correct all references to it. The work stops as soon as a
-   * scan begins.
+   * is called for a record that should move. If it calls `move`, it must also update all references
+   * to that record. The work stops as soon as a scan begins.
    */
   *compact(relocate: (id: number) => void): Generator<undefined> {
     if (!this.isSparse) return

@@ -5,14 +5,18 @@
 import type { Columns } from './columns.ts'
 import type { Slabs } from './slabs.ts'
 
-/** A step ends after this much work. Looking at a record counts as copying 16 bytes. */
+/**
+ * The amount of work in one step of compaction, measured in bytes copied. Looking at a record
+ * counts as copying 16 bytes.
+ */
 const STEP_BYTES: number = 64 << 10
 const RECORD_BYTES = 16
 
 /**
- * Moves the blocks of sparse slabs, in steps. Blocks don't point back to their records, so all
- * records are read. `refFields` are the words of a record that refer to a block. Each of them is
- * followed by the block's length. The records may change between two steps.
+ * Moves the blocks of sparse slabs, in steps. A block doesn't know which record owns it, so this
+ * function has to read all records to find the blocks. `refFields` are the words of a record that
+ * refer to a block. Each of them is followed by the block's length. The records may change between
+ * two steps.
  */
 export function* compactSlabs(
   slabs: Slabs,

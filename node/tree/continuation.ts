@@ -6,8 +6,8 @@ import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import type { Database } from './database.ts'
 
 /**
- * How many znodes are compared. Trees of different ensembles already differ in the first znodes
- * that clients created.
+ * How many znodes are compared. A sample is enough, because trees of different ensembles already
+ * differ in the first znodes that clients created.
  */
 const SAMPLE_COUNT = 1000
 
@@ -39,10 +39,11 @@ export class TreeComparison {
 
   /**
    * Transactions of `former` after `committed` may never have been committed. If `committed` is
-   * unknown, a znode that `next` has from before the end of `former` must be the same in both
-   * trees, unless `former` may just have deleted it. The root's child count proves nothing, because
-   * a single uncommitted create would change it. The result can be `behind` only with `isThorough`,
-   * which reads all of `former`.
+   * unknown, we check the znodes of `next` that were created up to the last zxid of `former`. Each
+   * of them must be the same in both trees, unless one of the last transactions of `former` may
+   * have deleted it. The root's child count proves nothing, because a single uncommitted create
+   * would change it. The result can be `behind` only with `isThorough`, which reads all of
+   * `former`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
@@ -77,7 +78,8 @@ export class TreeComparison {
     const common = this.#committed < lastZxid ? this.#committed : lastZxid
     let creations = this.#czxids.filter(czxid => czxid <= common).length
     if (creations === 0) return result
-    // The root of a fuzzy snapshot may not count the znodes that are newer than the snapshot's zxid.
+    // Count the creation of a top-level znode only up to the snapshot's zxid. In a fuzzy snapshot,
+    // the root's cversion may not include znodes that were created later.
     for (const id of ids) {
       const czxid = tree.long(id, Field.czxid)
       if (czxid > common && czxid <= lastZxid) creations++
@@ -107,7 +109,8 @@ function compareOldZnodes(
     const stat = own === NOT_FOUND ? undefined : former.tree.stat(own)
     if (stat?.czxid === czxid && stat.ctime === ctime) continue
     const above = ancestorOf(former.tree, path)
-    // If `former` lacks the znode because it was deleted, that happened at this zxid or before.
+    // `former` may lack the znode because the znode was deleted. In that case, `changedAt` is the
+    // latest zxid at which the delete can have happened.
     const changedAt = zxid(stat?.czxid ?? former.tree.stat(above).pzxid)
     const mayBeVoid =
       committed === undefined
@@ -120,12 +123,12 @@ function compareOldZnodes(
 }
 
 /**
- * The length limit for the ancestors that are compared, because the paths of a deep chain can be as
- * large as the whole tree.
+ * Ancestors are compared only if their paths are within this length. In a very deep tree, the paths
+ * of all ancestors together could need as much memory as the whole tree.
  */
 const ANCESTOR_PATH_MAX = 2048
 
-/** A znode as the former tree has it. */
+/** The path and Stat of a znode in the former tree, kept for comparison with the new tree. */
 interface Witness {
   readonly path: string
   readonly stat: ReturnType<DataTree['stat']>
@@ -182,8 +185,8 @@ function isInLastEpoch({ lastZxid }: Database, at: Zxid): boolean {
 }
 
 /**
- * Whether a child of this znode was ever deleted. `cversion` counts the created children, except
- * for /zookeeper below the root.
+ * Whether a child of this znode was ever deleted. `cversion` counts the children that were created.
+ * The root's `cversion` doesn't include /zookeeper, so we add one for it.
  */
 function hasLostChild(tree: DataTree, id: number): boolean {
   const created = tree.columns.get(id, Field.cversion) + (id === ROOT ? 1 : 0)

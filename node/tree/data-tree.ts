@@ -117,7 +117,10 @@ export class DataTree extends Znodes {
 
   // ------------------------------------------------------------------------------- changing
 
-  /** Stamps the changes that follow with a transaction's zxid and time. */
+  /**
+   * Sets the zxid and time of the current transaction. The changes that follow write these values
+   * into the Stats of their znodes.
+   */
   begin(zxid: bigint, timeMs: number): void {
     this.#zxidHigh = highWord(zxid)
     this.#zxidLow = lowWord(zxid)
@@ -227,8 +230,9 @@ export class DataTree extends Znodes {
   // -------------------------------------------------------------------------------- snapshots
 
   /**
-   * Begins a scan and returns the root. Freed ids are not reused during a scan, so its cursor
-   * stays valid. Only one scan at a time may have a witness.
+   * Begins a scan and returns the root. Freed ids are not reused during a scan, so its cursor stays
+   * valid. `witness` is notified of changes to znodes during the scan. Only one scan at a time may
+   * have a witness.
    */
   beginScan(witness?: ChangeWitness): number {
     if (witness !== undefined) {
@@ -247,9 +251,9 @@ export class DataTree extends Znodes {
 
   /** Reads the ACL lists of a snapshot into a new tree. Call this before loading the znodes. */
   loadAcls(reader: Reader): void {
-    // The lists keep their ids from the snapshot. In a new tree, only the configuration znode has a
-    // list. Release that list first, so that its id can't collide with one from the snapshot, and
-    // add it again afterwards.
+    // The ACLs keep their ids from the snapshot. A new tree already stores one ACL, for the
+    // configuration znode. Release that ACL first, so that its id can't collide with one from the
+    // snapshot, and add it again afterwards.
     const config = this.find(CONFIG_PATH)
     const list = this.acl(config)
     this.replaceAcl(config, OPEN_ACL)

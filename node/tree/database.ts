@@ -46,7 +46,8 @@ export class Database {
   #writeZxid: Zxid | undefined = undefined
   #writeMs = 0
   /**
-   * The number of znodes in the tree that this database stands in for. It is set only by `standIn`.
+   * If this database is a placeholder made by `standIn`, this is the number of znodes in the real
+   * database. Otherwise it is undefined.
    */
   #standsFor: number | undefined = undefined
   readonly #path = new EncodedPath()
@@ -222,7 +223,8 @@ export class Database {
     const encoded = this.#path.of(path)
     const node = tree.find(encoded)
     if (node === NOT_FOUND || node === ROOT) {
-      // During a replay, the znode may already be gone while its parent still has an earlier state.
+      // During a replay over a fuzzy snapshot, the znode may already be gone while its parent
+      // doesn't reflect the delete yet. So update the parent even if the znode is missing.
       const parent = tree.find(this.#parentOf(encoded))
       if (parent !== NOT_FOUND) tree.raisePzxid(parent)
       return ErrorCode.noNode

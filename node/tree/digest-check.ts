@@ -10,8 +10,8 @@ import { DIGEST_VERSION, type Txn, type TxnDigest } from '../../lib/wire/records
 import type { Database } from './database.ts'
 
 /**
- * A zxid from which the tree must match the leader's, with the tree's digest at that zxid if it is
- * known.
+ * The zxid from which this member's tree must match the leader's. It includes the digest that the
+ * tree must have at that zxid, if the digest is known.
  */
 export interface ExactPoint {
   readonly zxid: Zxid
@@ -39,8 +39,8 @@ export class DigestCheck {
    */
   #isFuzzy: boolean
   /**
-   * The leader's digest after the newest transaction. It is null if there is none, or it was
-   * already compared.
+   * The leader's digest after the newest transaction. It is null if the leader sent no digest, or
+   * if the tree was already compared with it.
    */
   #expected: TxnDigest | null = null
   #uncompared = 0

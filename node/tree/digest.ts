@@ -1,4 +1,4 @@
-/** The additive digest of the tree: a sum of CRC-32s, one per znode (quorum.md "Tree digest"). */
+/** The digest of the tree, which is the sum of one CRC-32 per znode (quorum.md "Tree digest"). */
 import type { Crc32 } from '../../lib/base/ports.ts'
 import { fromWords } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -8,7 +8,7 @@ import type { Znodes } from './znodes.ts'
 
 const TABLES = crcTables()
 
-/** Eight tables, for up to eight bytes per step. */
+/** Builds eight CRC lookup tables, so that the CRC can process up to eight bytes per step. */
 function crcTables(): Int32Array {
   const tables = new Int32Array(8 * 256)
   for (let i = 0; i < 256; i++) {
@@ -163,7 +163,10 @@ export function digestWithWords(
   return digestWords(crc, words, base)
 }
 
-/** A znode to digest that isn't in the tree yet, or has a different value there. */
+/**
+ * The input for computing a znode's digest when the tree doesn't hold the data: either the znode
+ * isn't in the tree yet, or the tree has a different value for it.
+ */
 interface Undigested {
   /** The range of the path. */
   readonly view: DataView
@@ -188,8 +191,8 @@ export function pendingDigest(node: Undigested, crc32?: Crc32): number {
 }
 
 /**
- * The length from which the native CRC is used. For shorter values, the call costs more than it
- * saves.
+ * Values of at least this length use the native CRC function. For shorter values, the overhead of
+ * the native call outweighs its speed.
  */
 const NATIVE_FROM_BYTES = 512
 
@@ -203,7 +206,8 @@ function crcOfValue(
   if (crc32 === undefined || end - start < NATIVE_FROM_BYTES) {
     return crcUpdate(crc, view, start, end)
   }
-  // The running value is the complement of the finished CRC.
+  // `crc32` takes and returns finished CRCs, whereas our intermediate value has all bits inverted.
+  // So invert the bits before and after the call.
   return ~crc32(bytesIn(view, start, end - start), ~crc >>> 0)
 }
 
@@ -223,8 +227,8 @@ export function isSystem(view: DataView, start: number, length: number): boolean
 }
 
 /**
- * The most changed znodes whose digest may be pending. Because of this limit, the digest of a tree
- * that is being loaded is computed in small batches.
+ * The maximum number of changed znodes that may be waiting for their digest to be computed. While a
+ * tree is being loaded, this limit makes the digest be computed in small batches.
  */
 const WAITING_MAX = 1024
 

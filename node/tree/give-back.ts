@@ -1,10 +1,11 @@
 /**
- * Frees the memory of a large array at once, and leaves the array empty. The garbage collector
- * would free it only much later, or never if the member is idle. Resizable ArrayBuffers would free
- * it too, but V8 reads them two to four times as slowly.
+ * Frees the memory of a large array at once, and leaves the array empty. Otherwise the garbage
+ * collector would free the memory much later, or never if the member is idle. Resizable
+ * ArrayBuffers would free it too, but V8 reads them two to four times as slowly.
  */
 export function giveBack({ buffer }: Uint8Array | Int32Array): void {
-  // On Node.js 20, where `zk` may run, the garbage collector frees the buffer later.
+  // The `zk` command may run on Node.js 20, which can't free a buffer on demand. There we leave the
+  // buffer to the garbage collector.
   if (buffer instanceof ArrayBuffer && buffer.byteLength >= WORTH_BYTES) buffer.transfer?.(0)
 }
 

@@ -9,7 +9,10 @@ import { znodeBytes } from './znodes.ts'
 const SAMPLES = 500
 const PATH_MAX_BYTES = 200
 const ZNODES_PER_STEP = 256
-/** If a child has at least this share of its parent's memory, the child is reported instead. */
+/**
+ * If a single child holds at least this share of a subtree's memory, the search reports that child
+ * instead of the whole subtree.
+ */
 const MOST = 0.8
 
 export interface Subtree {
@@ -43,7 +46,10 @@ export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   return { path: path || '/', part: within.length / Math.max(1, samples.length) }
 }
 
-/** Returns the first components of a znode's path, leaving out any that would be cut off. */
+/**
+ * Returns the leading components of a znode's path. Only the first `PATH_MAX_BYTES` of the path are
+ * read, and a component that this limit cuts off is left out.
+ */
 function leadingNames(tree: DataTree, id: number): readonly string[] {
   const names = tree.path(id, PATH_MAX_BYTES).slice(1).split('/')
   return tree.columns.get(id, Field.pathLength) > PATH_MAX_BYTES ? names.slice(0, -1) : names

@@ -33,8 +33,9 @@ export function isWrite(body: TxnBody): boolean {
 }
 
 /**
- * The newest zxid and time in any Stat, for a tree that comes from a snapshot. The zxid may belong
- * to a closeSession that removed an ephemeral znode, and not to a client's write.
+ * Returns the newest zxid and time in any znode's Stat. For a tree loaded from a snapshot, they
+ * approximate the last write. The zxid may belong to a closeSession that removed an ephemeral
+ * znode, and not to a client's write.
  */
 export function newestStatChange(tree: DataTree): [Zxid, number] {
   const { columns } = tree

@@ -12,8 +12,8 @@ export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]
 const CONTAINER_HIGH: number = 0x80000000 | 0
 const TTL_HIGH = 0xff000000 | 0
 /**
- * The mask for a TTL marker. It includes the two bytes that distinguish a TTL from a session of
- * server 255.
+ * The mask for recognising the owner value of a TTL znode. It includes the two bytes that
+ * distinguish such a value from a session id issued by the server with id 255.
  */
 const TTL_HIGH_MASK = ~0xff
 
@@ -40,8 +40,9 @@ export function ownerKind(high: number, low: number, rules: OwnerRules): OwnerKi
 }
 
 /**
- * Whether an owner marks a TTL znode, even if TTLs are switched off. A marker has two zero bytes
- * where the session ids of server 255 have part of their timestamp.
+ * Whether an owner marks a TTL znode, even if TTLs are switched off. Session ids issued by the
+ * server with id 255 begin with the same byte as a TTL marker. They differ in the next two bytes,
+ * which are zero in a marker and hold part of a timestamp in a session id.
  */
 export function isTtlMarker(owner: bigint): boolean {
   return (highWord(owner) & TTL_HIGH_MASK) === TTL_HIGH

@@ -7,8 +7,8 @@
 import { giveBack } from './give-back.ts'
 
 /**
- * We use only 32 segments, because smaller ones would be allocated on the C library's heap, which
- * seldom shrinks.
+ * We use only 32 segments. With more, each segment would be small enough for the C library to
+ * allocate it on its heap, and that heap seldom returns memory to the operating system.
  */
 const SEGMENT_BITS = 5
 const SEGMENTS = 1 << SEGMENT_BITS
@@ -54,7 +54,8 @@ export class PathIndex {
   /**
    * Prefetches the slots for the first `count` hashes. In a large index, each search would
    * otherwise wait for main memory, but a processor can overlap many such loads if they follow each
-   * other directly. Overwrites the hashes, because V8 omits a load whose value is not used.
+   * other directly. This method overwrites `hashes` with the loaded values, because V8 would
+   * optimise away a load whose value isn't used.
    */
   warm(hashes: Int32Array, count: number): void {
     for (let i = 0; i < count; i++) {
@@ -86,7 +87,8 @@ export class PathIndex {
     const mask = slots.length - 1
     let hole = firstSlot(slots, hash)
     while (slots[hole + 1] !== id + 1) hole = nextSlot(slots, hole)
-    // Shift back the entries that a lookup would no longer find across the hole.
+    // A lookup stops at the first empty slot. So move later entries back into the freed slot if
+    // they would otherwise become unreachable.
     for (let at = nextSlot(slots, hole); slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       const home = firstSlot(slots, slots[at]!)
       if (((at - home) & mask) >= ((at - hole) & mask)) {
@@ -173,8 +175,9 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 
 /**
  * Hash of a range of bytes. `seed` is drawn per process, so that clients cannot choose names that
- * collide. Each word is mixed completely. With only one multiplication, a client could cancel a
- * change of the highest bit in the next word, and so produce collisions for every seed.
+ * collide. Each word is mixed completely. If we used only one multiplication per word, a client
+ * could flip the highest bit of one word and cancel the effect with the next word. That would
+ * produce collisions for every seed.
  */
 export function hashBytes(view: DataView, start: number, length: number, seed: number): number {
   const end = start + length

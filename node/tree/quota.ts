@@ -5,8 +5,9 @@ import { Field } from './columns.ts'
 import type { Znodes } from './znodes.ts'
 
 /**
- * The size limit for the text of a quota. It is needed because clients write this text, and it is
- * parsed for every change in the subtree. The longest valid text has 150 bytes.
+ * The size limit for the text of a quota. Clients write this text, and it is parsed for every
+ * change in the subtree, so a long text would slow down all of those changes. The longest valid
+ * text has 150 bytes.
  */
 const TEXT_MAX_BYTES = 1000
 
@@ -52,7 +53,9 @@ export class Quotas {
     this.#replaceData = replaceData
   }
 
-  /** True if there is nothing to track, so that callers need not report changes. */
+  /**
+   * True if no subtree has a quota. Callers can then skip reporting their changes to this class.
+   */
   get isEmpty(): boolean {
     return this.#subjects.size === 0 && this.#sizes.size === 0
   }
@@ -151,7 +154,8 @@ export class Quotas {
         : over(subject, 'count', countHardLimit, limits.count, usage.count + countDifference)
     if (count?.hard === true || bytesDifference === 0) return count
     const bytes = over(subject, 'bytes', byteHardLimit, limits.bytes, usage.bytes + bytesDifference)
-    // An exceeded soft limit must not hide an exceeded hard one.
+    // If the hard limit for bytes is exceeded, report that limit. Otherwise an exceeded soft limit
+    // for the znode count would hide it.
     return bytes?.hard === true ? bytes : (count ?? bytes)
   }
 

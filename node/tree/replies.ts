@@ -46,7 +46,8 @@ export function writeNodeData(tree: DataTree, out: Writer, id: number): void {
     out.int(length)
     return
   }
-  // Reserve room for the Stat too, which would otherwise double the buffer after a long value.
+  // Reserve room for the Stat too. Otherwise a long value could fill the buffer, and writing the
+  // Stat after it would double the buffer's size.
   out.reserve(4 + length + STAT_BYTES)
   const ref = tree.columns.get(id, Field.dataRef)
   out.range(tree.slabs.view(ref), tree.slabs.offset(ref), length)

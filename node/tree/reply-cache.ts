@@ -26,8 +26,9 @@ const KEPT_PART: number = 3 / 4
 const ENTRY_BYTES = 1024
 
 /**
- * A cache entry. The first read only reserves the memory, and the second fills it. So a client that
- * scans more data than the cache can hold causes no useless copies.
+ * A cache entry. The first read of a znode only reserves memory for its entry, and the data is
+ * copied into the entry on the second read. So a client that scans more data than the cache can
+ * hold causes no useless copies.
  */
 interface Entry {
   readonly table: Map<number, Entry>
@@ -75,8 +76,8 @@ export class ReplyCache {
   }
 
   /**
-   * Returns the cached value of a znode, or undefined if the caller must read it from the tree.
-   * Retain or copy it before the tree or the cache is used again.
+   * Returns the cached value of a znode, or undefined if the caller must read it from the tree. The
+   * result is valid only until the tree or the cache is used again, so retain or copy it first.
    */
   value(id: number): SharedBytes | undefined {
     const { columns, slabs } = this.#tree

@@ -11,7 +11,7 @@ export interface MemoryAccount {
 
 /**
  * Reference-counted bytes. Their memory is counted once, for as long as the cache, a queued reply
- * or a socket uses them. Their creator is the first user.
+ * or a socket uses them. The reference count starts at 1, for the code that creates the object.
  */
 export class SharedBytes {
   readonly bytes: Uint8Array
@@ -27,7 +27,10 @@ export class SharedBytes {
     account.bytes += bytes.length
   }
 
-  /** Whether the caller is the only user, and may therefore change the bytes. */
+  /**
+   * Whether the reference count is 1. The caller then holds the only reference, and may change the
+   * bytes.
+   */
   get isExclusive(): boolean {
     return this.#users === 1 && !this.#isAbandoned
   }

@@ -6,7 +6,10 @@ import { giveBack } from './give-back.ts'
 const UNIT_SHIFT = 2
 const SLAB_UNIT_BITS = 20
 const SLAB_UNITS = 1 << SLAB_UNIT_BITS
-/** The first slab begins with this size and doubles, because most trees are small. */
+/**
+ * The initial size of the first slab. It starts small because most trees are small, and doubles as
+ * needed.
+ */
 const FIRST_UNITS = 1 << 14
 const OFFSET_MASK = SLAB_UNITS - 1
 const SLABS_MAX = 1 << (32 - SLAB_UNIT_BITS)
@@ -26,8 +29,8 @@ const NEXT = 2
 const WORDS = 3
 
 /**
- * Free blocks aren't worth compacting until they take more memory than this. It is more than a
- * whole slab, because the current slab is never compacted.
+ * Free blocks aren't worth compacting until they take more memory than this. The threshold is
+ * larger than one slab, because the slab that new blocks come from is never compacted.
  */
 const SPARE_BYTES: number = 6 << 20
 
@@ -49,11 +52,11 @@ export class Slabs {
   readonly #lists: (Int32Array | undefined)[] = []
   readonly #usedUnits: number[] = []
   /**
-   * For each slab, how many units were ever handed out. The operating system has not mapped the
-   * rest.
+   * For each slab, how many units were ever handed out. The rest of the slab has never been
+   * touched, so it uses no physical memory yet.
    */
   readonly #touchedUnits: number[] = []
-  /** Slabs whose blocks are being moved. They hand out no blocks. */
+  /** Marks the slabs that compaction is emptying. No new blocks are allocated in them. */
   readonly #isRetired: boolean[] = []
   #retiredCount = 0
   readonly #freeSlots: number[] = []
@@ -122,7 +125,10 @@ export class Slabs {
     return isSameRange(this.view(ref), this.offset(ref), view, start, length)
   }
 
-  /** Whether blocks for `length` and for `other` bytes have the same size. */
+  /**
+   * Whether `length` bytes and `other` bytes need blocks of the same size, so that one value can
+   * reuse the block of the other.
+   */
   fits(length: number, other: number): boolean {
     return length > 0 && other > 0 && unitsFor(length) === unitsFor(other)
   }
@@ -144,9 +150,9 @@ export class Slabs {
   }
 
   /**
-   * Retires the least used slabs, so that they hand out no more blocks. The caller must then move
-   * their blocks. A slab is released only when its last block has been moved, so the copies need
-   * extra memory meanwhile. That is limited to a sixteenth of all blocks.
+   * Retires the least used slabs, which means that no new blocks are allocated in them. The caller
+   * must then move their blocks. A slab is released only when its last block has been moved, so the
+   * copies need extra memory meanwhile. That is limited to a sixteenth of all blocks.
    */
   retireSparsest(): void {
     const share = (slot: number): number => this.#usedUnits[slot]! / this.#touchedUnits[slot]!
@@ -269,7 +275,8 @@ export class Slabs {
 
   #allocateLarge(units: number): number {
     const slot = this.#freeSlot()
-    // A large block starts after unit 0 as well, so that no reference equals NO_BLOCK.
+    // Leave unit 0 unused in the array of a large block too, so that the block's reference can't
+    // equal NO_BLOCK.
     this.#open(slot, (units + 1) << UNIT_SHIFT)
     this.#usedBytes += units << UNIT_SHIFT
     return (slot << SLAB_UNIT_BITS) | 1

@@ -79,7 +79,8 @@ export function readSnapshotNode(tree: DataTree, reader: Reader): void {
   const dataStart = reader.rangeStart
   const aclHigh = reader.int()
   const aclId = reader.int()
-  // Check the id here, because the checksum that detects damage comes only after the whole tree.
+  // Validate the ACL id here. The snapshot's checksum would also detect the damage, but it is read
+  // only after the whole tree.
   if (aclHigh !== aclId >> 31) {
     throw new JuteError(`unreasonable ACL id ${fromWords(aclHigh, aclId)}`)
   }

@@ -11,7 +11,8 @@ const SAVED_START_BYTES = 4096
  */
 export class StillScan {
   /**
-   * True if too much has changed between two calls of `takeSaved`, which makes the scan useless.
+   * True if too many znodes have changed between two calls of `takeSaved` to save all their
+   * records. The scan's result is then unusable.
    */
   hasOverflowed = false
   readonly #znodes: Znodes

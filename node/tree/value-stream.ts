@@ -4,7 +4,10 @@ import { giveBack } from './give-back.ts'
 import type { Stream } from './streams.ts'
 import type { Znodes } from './znodes.ts'
 
-/** One version of a value. All of its readers share one copy when the znode changes. */
+/**
+ * One version of a znode's value that is being streamed to clients. When the znode changes, the old
+ * value is copied once, and all of its readers share that copy.
+ */
 class SharedValue {
   readers = 0
   copy: Uint8Array | null = null

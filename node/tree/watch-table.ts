@@ -17,8 +17,8 @@ export interface Watcher {
   /** Sends one whole notification frame. The bytes are copied before the call returns. */
   notify(frame: Uint8Array, length: number): void
   /**
-   * Whether the connection is open and this ACL lets it read. addWatch checks no ACL, so events
-   * would otherwise reveal the paths of protected znodes (CVE-2024-23944).
+   * Whether the connection is open and this ACL lets it read. addWatch doesn't check any ACL, so
+   * without this check, events would reveal the paths of protected znodes (CVE-2024-23944).
    */
   mayRead(acl: readonly Acl[]): boolean
 }
@@ -74,7 +74,10 @@ interface Holder {
   /** The memory of its watches, counted as if no other connection watched the same paths. */
   bytes: number
   isLeaving: boolean
-  /** The sequence number of the last `collect` that found this connection. */
+  /**
+   * The sequence number of the last `collect` call that found this connection. It keeps one call
+   * from adding the connection twice.
+   */
   foundIn: number
 }
 
@@ -94,8 +97,8 @@ export class WatchTable {
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
   /**
-   * How many recursive watches there are for each path length. `collect` skips the ancestors whose
-   * length has none.
+   * How many recursive watches there are for each path length. `collect` doesn't look up an
+   * ancestor if no recursive watch has a path of that length.
    */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
   /** The size of all holders' indexes. */

@@ -101,7 +101,8 @@ export class Watches {
     acl: readonly Acl[],
     zxid: bigint,
   ): void {
-    // Recursive watches get the child's own NodeCreated or NodeDeleted instead.
+    // For NodeChildrenChanged, skip recursive watches. They get the child's own NodeCreated or
+    // NodeDeleted event instead.
     table.collect(path, this.#reached, type === EventType.nodeChildrenChanged)
     this.#send(type, path, acl, zxid)
   }

@@ -14,8 +14,8 @@ const SLASH = 0x2f
 export const NOT_FOUND = -1
 export const ROOT = 0
 /**
- * A znode with more children than this keeps its id during compaction, because every child would
- * have to be updated.
+ * Compaction doesn't move a znode with more children than this. Moving a znode changes its id,
+ * which would have to be updated in every child.
  */
 const MOVED_CHILDREN_MAX = 50_000
 /**
@@ -49,7 +49,10 @@ export class Znodes {
   #count = 0
   #isDiscarded = false
   #approximateBytes = 0
-  /** The total length of all paths in UTF-8 bytes, minus their total length in Java characters. */
+  /**
+   * The difference between the total length of all paths in UTF-8 bytes and in Java characters. It
+   * lets us report the data size as Apache counts it.
+   */
   #encodingBytes = 0
 
   constructor(hashSeed: number) {
@@ -250,7 +253,10 @@ export class Znodes {
     }
   }
 
-  /** The parent of a znode that may have been deleted: a freed record keeps it in `firstChild`. */
+  /**
+   * Returns the parent of a znode, even if the znode was deleted during the scan. A freed record
+   * stores its parent's id in the field `firstChild`.
+   */
   #parentInScan(id: number): number {
     return this.columns.isFree(id) ? this.columns.get(id, Field.firstChild) : this.parent(id)
   }

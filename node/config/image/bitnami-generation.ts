@@ -10,8 +10,8 @@ export function hasSasl(variables: BitnamiVariables): boolean {
 
 /**
  * Whether Bitnami's newest images would start with these variables (see their
- * `zookeeper_validate`). If so, this member may be replacing such an image, and must not admit
- * clients that the image would have refused.
+ * `zookeeper_validate`). If so, this member may be replacing one of those images. It must then
+ * apply their stricter rules, so that it doesn't admit clients that they would have refused.
  */
 export function fitsNewestImage(variables: BitnamiVariables): boolean {
   if (hasSasl(variables) && variables.flag('ZOO_FIPS_MODE') !== false) return false

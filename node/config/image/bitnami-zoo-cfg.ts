@@ -129,9 +129,9 @@ function groupLines(
 
 /**
  * Returns the lines that imitate the stricter behaviour of Bitnami's newest images. With TLS, those
- * images drop `clientPort`, which closes the plain port unless a `server.N` line names it. We keep
- * the port open, but only for four-letter words, because new members send those when the chart is
- * scaled up.
+ * images leave out `clientPort`, so they have no plaintext port unless a `server.N` line names one.
+ * We keep the port open, but only for four-letter words, because new members send those when the
+ * chart is scaled up.
  */
 function strictLines(variables: BitnamiVariables): readonly Line[] {
   if (!fitsNewestImage(variables)) return []

@@ -24,7 +24,8 @@ interface Translation {
   readonly variable: string
   readonly value: string
   /**
-   * True if ignoring the source would change the ensemble, its port, its folder or its security.
+   * True if ignoring this variable or volume would change the ensemble, its port, its data folder
+   * or its security.
    */
   readonly isMissed: boolean
 }
@@ -108,7 +109,8 @@ function* portOf({ client }: Config, environment: Environment): Iterable<Transla
   const ofOtherDropIn = standsInFor(environment) === 'bitnami' ? 'ZOO_PORT' : 'ZOO_PORT_NUMBER'
   for (const source of ['ZOOKEEPER_CLIENT_PORT', ofOtherDropIn]) {
     const port = textOf(environment, source)
-    // Kubernetes sets these variables to a URL if there is a Service named zookeeper-client or zoo.
+    // Skip a value that isn't a number. Kubernetes sets these variables to a URL if there is a
+    // Service named zookeeper-client or zoo.
     if (!/^\d+$/.test(port)) continue
     const isMissed = ![client.plain?.port, client.secure?.port].includes(Number(port))
     yield hasSecurePort(environment)
@@ -135,8 +137,8 @@ function* foldersOf(
     if (named === '' && !mounted.includes(folder)) continue
     const value = named || `${CONFLUENT_HOME}/${folder}`
     const source = named === '' ? `the volume at ${value}` : `${PREFIX}${name}`
-    // Suggest the other folder only if this server's own folder is empty. Otherwise it would leave
-    // its data behind.
+    // Suggest the other folder only if this server's own data folder is empty. Otherwise, following
+    // the suggestion would make the server abandon the data that it already has.
     const isMissed =
       !`${actual}/`.startsWith(`${value}/`) && list(`${actual}/version-2`).length === 0
     if (isMissed) yield { source, variable: `ZOO_${name}`, value, isMissed }

@@ -56,8 +56,8 @@ export function withStandInDefaults(
 ): ReadonlyMap<string, string> {
   if (standsInFor(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
-  // SASL passwords also work if `fips-mode` is unset, but only an explicit `false` turns on the
-  // host name checks between members.
+  // Set `fips-mode` to `false` explicitly. SASL passwords would also work without it, but only an
+  // explicit `false` turns on the host name checks between members.
   if (properties.has(JAAS_KEY)) defaults.set('zookeeper.fips-mode', 'false')
   return new Map([...defaults, ...properties])
 }

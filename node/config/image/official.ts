@@ -73,8 +73,8 @@ function generate(variable: (name: string, otherwise: string) => string, port: s
   const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
   if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
   lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))
-  // The image of ZooKeeper 3.4 takes the client port from ZOO_PORT, so `server.N` lines that were
-  // written for it have no client port.
+  // Add a client port if no line sets one. The image of ZooKeeper 3.4 takes the client port from
+  // ZOO_PORT, so `server.N` lines that were written for that image have none.
   if (!lines.some(line => NAMES_CLIENT_PORT.test(line))) lines.push(`clientPort=${port}`)
   return `${lines.join('\n')}\n`
 }

@@ -56,7 +56,8 @@ function logInto(findings: Findings): Log {
 function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Findings): void {
   const { snapshots, logs } = dataDirs(dataDir, dataLogDir)
   for (const folder of new Set([snapshots, logs])) {
-    // The zoo.cfg of Apache's sample and of Debian 12 has dataDir=/tmp/zookeeper.
+    // Warn about data in /tmp. This is common, because Apache's sample zoo.cfg and that of Debian
+    // 12 have dataDir=/tmp/zookeeper.
     if (folder.startsWith('/tmp/')) {
       findings.warn(`${folder} is in /tmp, which many systems empty at a reboot. Move the data.`)
     }
@@ -87,7 +88,8 @@ function checkFiles(folder: string, findings: Findings): void {
   const logs = names.filter(name => /^log\.[0-9a-f]+$/.test(name))
   const newestLog = logs.sort((a, b) => a.length - b.length || (a < b ? -1 : 1)).at(-1)
   for (const name of names) {
-    // A server changes these files in place, and replaces all others.
+    // Only these files need write permission, because a server changes them in place. It replaces
+    // all other files with new ones.
     const isWritten = name === newestLog || name === RECORD_FILES.committed
     const path = join(folder, name)
     try {

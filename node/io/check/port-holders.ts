@@ -12,8 +12,9 @@ import { runningApaches } from './running-apache.ts'
 interface Holder {
   readonly name: string
   /**
-   * True if the holder is an Apache server with a different zoo.cfg. The zoo.cfg that is being
-   * checked may be a copy of that one.
+   * True if the port is held by an Apache server that was started with a different zoo.cfg. That
+   * may still be the server to replace, because the zoo.cfg being checked may be a copy of the
+   * server's.
    */
   readonly isApache: boolean
 }

@@ -4,8 +4,9 @@ import { createServer, type Server } from 'node:net'
 import { bind } from '../net/bind-host.ts'
 
 /**
- * The lowest port to use. All ports are below the ephemeral range, in which a client that polls a
- * closed port can end up connected to itself. They are also below Kubernetes' node ports.
+ * The lowest port to use. All our ports are below the ephemeral port range, because a client that
+ * polls a closed port in that range can end up connected to itself. They are also below the range
+ * of Kubernetes' node ports.
  */
 const LOWEST = 11_000
 const BLOCKS = 470

@@ -31,7 +31,10 @@ interface LaptopMember {
 
 const FIRST_PORTS = { client: 2181, admin: 8081, metrics: 7001, quorum: 2888, election: 3888 }
 const PORT_BLOCKS = 50
-/** A trial ensemble reserves block N of ports by listening on the port with this number plus N. */
+/**
+ * The first of the ports that serve as locks. A trial ensemble reserves the Nth block of ports by
+ * listening on port `FIRST_CLAIM_PORT + N`.
+ */
 const FIRST_CLAIM_PORT = 10_950
 const RESTART_MS = 1000
 const POLL_MS = 500

@@ -66,7 +66,10 @@ export class DynamicConfigFiles implements ConfigFiles {
   readonly #quorum: QuorumConfig
   readonly #kept: KeptPaths | undefined
   readonly #log: Log
-  /** Writes run one after the other, since they use the same files. */
+  /**
+   * The most recent write. Each write waits for the previous one, because they all use the same
+   * files.
+   */
   #written: Promise<void> = Promise.resolve()
 
   /**
@@ -102,8 +105,8 @@ export class DynamicConfigFiles implements ConfigFiles {
   }
 
   /**
-   * Writes a file next to zoo.cfg. A failure there is harmless if the data directory also has the
-   * configuration.
+   * Writes a file next to zoo.cfg. If the data directory also holds the configuration, a failure of
+   * this write is harmless.
    */
   async #beside(complaint: string, write: () => Promise<void>): Promise<void> {
     try {
@@ -126,9 +129,10 @@ export class DynamicConfigFiles implements ConfigFiles {
   async #activate(membership: Membership): Promise<void> {
     const { serverId, role, observer } = this.#quorum
     const own = membership.members.find(member => member.id === serverId)
-    // A pinned observer is one that a reconfig doesn't list. Its own `server.N` line exists only in
-    // its current files, so don't replace them. Without that line the observer couldn't start
-    // again, and the commands that read its zoo.cfg would fail.
+    // A pinned observer stays in the ensemble even if a reconfig doesn't list it. Its own
+    // `server.N` line then exists only in its current configuration files, so don't replace those
+    // files. Without that line the observer couldn't start again, and the commands that read its
+    // zoo.cfg would fail.
     const keepsFiles = own === undefined && role === 'observer' && observer.isPinned
     if (!keepsFiles) await this.#replaceMembers(membership, own)
     await dropNext(nextConfigPath(this.#configPath), membership)
@@ -177,7 +181,7 @@ async function keep(
   filed: Membership,
 ): Promise<void> {
   if (versionIn(next) === membership.version) {
-    // A rename also works on a full disk.
+    // Rename the file instead of writing a new one, because a rename also works on a full disk.
     await renameDurably(next, committed)
     return
   }

@@ -4,8 +4,8 @@
  */
 
 /**
- * The block size. It is a multiple of the sector size of nearly all disks. The remaining disks
- * refuse direct writes with EINVAL.
+ * The block size. It is a multiple of the sector size of nearly all disks. On the few other disks,
+ * direct writes fail with EINVAL.
  */
 const BLOCK_BYTES = 4096
 /**

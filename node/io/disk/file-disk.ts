@@ -10,8 +10,8 @@ import { createLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
 
 /**
- * Snapshots are synced in pieces, so that a write to the transaction log never has to wait until a
- * whole snapshot is flushed.
+ * A snapshot is synced to disk each time this many bytes have been written. Otherwise a write to
+ * the transaction log might have to wait until a whole snapshot is flushed.
  */
 const SINK_SYNC_BYTES: number = 8 << 20
 
@@ -91,9 +91,10 @@ export class FileDisk implements Disk {
 
   async truncate(file: string, size: number): Promise<void> {
     const found = await fs.promises.stat(file)
-    // Don't copy if the size stays the same. Every start truncates the newest transaction log to
-    // its current size, just to sync it. A copy would need space for the file's preallocated
-    // padding, which a nearly full disk doesn't have.
+    // A file with other hard links is copied before it is shortened, but not if its size stays the
+    // same. Every start truncates the newest transaction log to its current size, just to sync it.
+    // A copy would need space for the file's preallocated padding, which a nearly full disk doesn't
+    // have.
     if (found.nlink > 1 && found.size !== size) {
       // Replace the file with a shorter copy, so that its other hard links keep the full content.
       const temporary = join(dirname(file), 'cut.tmp')
@@ -121,7 +122,8 @@ export class FileDisk implements Disk {
   async makeDir(dir: string): Promise<void> {
     const created = makeDirs(dir)
     if (created !== undefined) await this.syncDir(dirname(created))
-    // An existing directory may belong to another user or be on a read-only file system.
+    // Check that the directory is writable, because an existing directory may belong to another
+    // user or be on a read-only file system.
     await fs.promises.access(dir, fs.constants.W_OK)
   }
 

@@ -14,7 +14,7 @@ function gzipSink(into: ByteSink): ByteSink {
   const pumped = (async (): Promise<void> => {
     for await (const chunk of stream) await into.write(chunk as Uint8Array)
   })()
-  // The next write, or close, reports the failure.
+  // Ignore a failure here. The next call of write or close reports it.
   pumped.catch(() => undefined)
   return {
     async write(bytes: Uint8Array): Promise<void> {

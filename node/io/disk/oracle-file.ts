@@ -12,7 +12,8 @@ const YES = '1'.charCodeAt(0)
 export function fileOracle(path: string, timers: Timers, limitMs: number): () => Promise<boolean> {
   let isReading = false
   return async () => {
-    // A hanging read blocks a thread that the transaction log needs, so allow only one.
+    // Allow only one read at a time. Each hanging read blocks a thread of Node.js's thread pool,
+    // which writes to the transaction log need too.
     if (isReading) return false
     isReading = true
     const { promise, resolve } = Promise.withResolvers<boolean>()

@@ -29,9 +29,9 @@ const TYPES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Builds the Content-Security-Policy. Any client can write names and values of znodes, so the
- * browser may run only the built files. The page may connect to the other members, to switch to one
- * of them if its own member fails.
+ * Builds the Content-Security-Policy. The policy lets the browser run only the dashboard's own
+ * files, because any client could put a script into the name or value of a znode. The page may
+ * connect to the other members, to switch to one of them if its own member fails.
  */
 const policy = (hosts: readonly string[]): string =>
   [
@@ -112,7 +112,7 @@ export class DashboardPages {
     response.writeHead(200, {
       'Content-Type': page.type,
       'Content-Length': body.length,
-      // The names of assets contain a hash of their content.
+      // Assets may be cached indefinitely, because their names contain a hash of their content.
       'Cache-Control': name.startsWith('assets/') ? 'max-age=31536000, immutable' : 'no-cache',
       Vary: 'Accept-Encoding',
       ...(isZipped ? { 'Content-Encoding': 'gzip' } : {}),

@@ -50,7 +50,8 @@ export async function startWithGateway(
   })
   const running = await bind()
   const close = async (): Promise<void> => {
-    // The HTTP server waits for WebSockets, but cannot close them itself.
+    // Close the WebSockets through the gateway. The HTTP server would wait for them to close, but
+    // can't close them itself.
     await gateway.close()
     await running.close()
   }

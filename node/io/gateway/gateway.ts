@@ -151,9 +151,9 @@ export class Gateway {
   }
 
   /**
-   * Refuses a web page's request to the AdminServer if the page's host name could belong to an
-   * attacker. Returns whether it has refused. Requests from programs are allowed under any host
-   * name, as in Apache.
+   * Refuses a request to the AdminServer if it comes from a web page whose host name could belong
+   * to an attacker. Returns whether it has refused. Requests from programs are allowed under any
+   * host name, as in Apache.
    */
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
     const reason = mayBePage(request) ? originRefusal(request, this.#names) : undefined
@@ -184,7 +184,8 @@ export class Gateway {
     const reason = originRefusal(request, this.#names, this.#login !== undefined, this.#proxyNames)
     if (reason !== undefined) return { refusal: { status: 403, reason }, headers: {} }
     const entry = this.#login?.check(request) ?? { headers: {} }
-    // This header was for the dashboard's password. It holds no ZooKeeper credentials.
+    // Remove the Authorization header. It carried the dashboard's password, and must not be taken
+    // for ZooKeeper credentials.
     if (this.#login !== undefined && /^basic /i.test(request.headers.authorization ?? '')) {
       delete request.headers.authorization
     }
@@ -251,7 +252,8 @@ function refuse(
   reason: string,
   headers: LoginResult['headers'] = {},
 ): void {
-  // An import would load the fetch client too (see http-listen.ts).
+  // Don't `import` node:http, because that would also load Node.js's fetch client, which is slow
+  // (see http-listen.ts).
   const { STATUS_CODES } = process.getBuiltinModule('node:http')
   const body = Buffer.from(`${reason}\n`)
   const head = [

@@ -59,8 +59,8 @@ export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Gene
 }
 
 /**
- * The event for this member's start. A member can't report what happened before it started, even
- * though its own restart may have caused the last election.
+ * Returns the timeline event for this member's start. The event marks where the timeline begins: a
+ * member knows nothing of earlier events, even if its own restart caused the last election.
  */
 export function startEvent(
   { peerId: member, leaderId, epoch }: QuorumView,

@@ -121,8 +121,8 @@ function* sessionRows(
       if (++seen % STEP === 0) yield ''
       if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown()) continue
       const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
-      // The idle time is unknown, because the time of the last answer comes from the other
-      // machine's clock.
+      // We can't compute the idle time of a session on another member. The time of its last reply
+      // comes from that machine's clock, which can't be compared with ours.
       found.push({ ...session, member, idleMs: null, watches: watched })
     }
   }

@@ -44,7 +44,7 @@ interface LiveOptions {
 }
 
 interface Viewer {
-  /** Number of its queries in progress. */
+  /** The number of this page's queries that are in progress. */
   asked: number
   isAlive: boolean
 }
@@ -100,7 +100,7 @@ export class LiveState {
   close(): void {
     for (const alarm of this.#alarms) alarm.cancel()
     this.#alarms = []
-    // The next viewer must not see outdated state.
+    // Forget the members' states, so that the next page to connect doesn't see outdated ones.
     this.#members.clear()
     this.#remote.forget()
   }
@@ -206,7 +206,8 @@ export class LiveState {
       void this.#answerTop(socket, viewer, question)
       return
     }
-    // A page asks for no rows to see whether this member still answers.
+    // A query for zero rows only tests whether this member still answers, so don't ask the other
+    // members.
     const urls = question.count === 0 ? new Map() : this.#otherUrls()
     if (urls.size === 0) this.#answer(socket, viewer, question, [])
     else void this.#remote.ask(urls).then(others => this.#answer(socket, viewer, question, others))

@@ -38,8 +38,9 @@ const ANSWER_MS = 900
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
 /**
- * For this long after an observer without a `server.N` line stops answering, no new state is
- * reported for it. A stopping observer falls silent before its leader reports that it has left.
+ * When an observer without a `server.N` line stops answering, we wait this long before we report a
+ * new state for it. It may just be shutting down: such an observer stops answering before the
+ * leader reports that it has left.
  */
 const LEAVING_MS = 3000
 
@@ -183,8 +184,8 @@ export class MemberProbe {
   }
 
   /**
-   * Queries an observer that has no `server.N` line. Such an observer is only known while it is
-   * connected to a voter, so it is neither down nor looking for a leader.
+   * Queries an observer that has no `server.N` line. We know of such an observer only while it is
+   * connected to a voter, so we never report it as down or as looking for a leader.
    */
   async #askUnlisted({ id, host }: ConnectedObserver): Promise<Member | undefined> {
     const known = { id, isVoter: false, address: host, admin: this.#adminUrl(id, host) }
@@ -273,7 +274,8 @@ function machineOf({ quorumAddresses }: MemberView): string {
 /** Reads the role from `srvr`, which every member answers. */
 async function roleBySrvr({ host, port }: HostAndPort): Promise<Role | 'hung'> {
   const { text, wasConnected, end } = await askPlainWord(host, port, 'srvr', ANSWER_MS)
-  // The kernel accepts connections even for a process that is suspended.
+  // A successful connection doesn't show that the member is running, because the kernel accepts
+  // connections even for a suspended process.
   if (wasConnected && text === '' && end === 'cut off') return 'hung'
   const mode = srvrMode(text)
   if (mode !== undefined || saysNotServing(text)) return roleOfMode(mode)

@@ -6,8 +6,9 @@ import type { Clock } from '../../../lib/base/ports.ts'
 import type { ConnectedObserver } from '../../../lib/wire/admin-answers.ts'
 
 /**
- * How long a report stays valid. An overloaded leader misses some queries, and its observers must
- * not vanish each time.
+ * How long a member's list of its connected observers stays valid. An overloaded leader fails to
+ * answer some queries, and its observers shouldn't disappear from the dashboard each time that
+ * happens.
  */
 const VALID_MS = 10_000
 

@@ -83,7 +83,8 @@ export class PageLogin {
   #read(): string | undefined {
     try {
       const [username = '', password = ''] = ['username', 'password'].map(name =>
-        // Editors append a line break, and `kubectl create secret --from-file` keeps it.
+        // Strip the line break at the end. Editors append one, and
+        // `kubectl create secret --from-file` keeps it.
         readFileSync(join(this.#folder, name), 'utf8').replace(/^\uFEFF|\r?\n$/g, ''),
       )
       if (password !== '') return `${username}:${password}`

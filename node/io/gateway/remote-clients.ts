@@ -36,7 +36,10 @@ export interface Clients {
 export type CommandUrls = ReadonlyMap<number, string | undefined>
 
 const ANSWER_MS = 3000
-/** How long an answer is cached. All open pages share it, as does every keystroke in a filter. */
+/**
+ * How long a member's answer is cached. All open pages use the cached answer, so typing in a filter
+ * doesn't query the members again for each keystroke.
+ */
 const FRESH_MS = 2000
 
 export class RemoteClients {
@@ -70,7 +73,8 @@ async function clientsOf(member: number, url: string | undefined): Promise<Clien
     if (url === undefined) return { member, reason: NO_ADMIN_SERVER }
     try {
       const { text } = await askHttp(`${url}/${command}`, ANSWER_MS)
-      // Session ids have 64 bits, which JSON.parse would round.
+      // Turn session ids into strings before parsing. They have 64 bits, so JSON.parse would round
+      // them.
       const answer = JSON.parse(text.replaceAll(/("session_id" ?: ?)(-?\d+)/g, '$1"$2"')) as Json
       if (typeof answer['error'] === 'string') return { member, reason: 'it serves no clients' }
       return read(answer)

@@ -194,8 +194,8 @@ function statusOf(error: unknown): number {
 }
 
 /**
- * Extracts the znode's path from the raw URL. Parsing the URL would resolve `..`, so a request for
- * a znode with that name would change its parent.
+ * Extracts the znode's path from the raw URL. We don't parse the URL, because that would resolve
+ * `..` in the path. A request whose path ends in `..` would then change a different znode.
  */
 function pathOf(url: string): string {
   const sent = url.replace(/^https?:\/\/[^/]*/i, '').replace(/[?#].*$/s, '')
@@ -211,7 +211,7 @@ function pathOf(url: string): string {
 function versionOf(header: string | undefined): number {
   if (header === undefined || header === '*') return -1
   const version = Number(/^"?(-?\d{1,10})"?$/.exec(header)?.[1] ?? Number.NaN)
-  // In the protocol, -1 means any version.
+  // Don't accept -1 as an ETag, because in the protocol it would match any version.
   if (version === (version | 0) && version !== -1) return version
   throw new Refused(400, 'If-Match: expected the ETag of an answer')
 }
@@ -248,7 +248,8 @@ function send(request: IncomingMessage, response: ServerResponse, answer: Answer
   const { status, body = new Uint8Array(0), stat } = answer
   const isValue = body instanceof Uint8Array
   const bytes = isValue ? body : Buffer.from(`${JSON.stringify(body)}\n`)
-  // Any client can write values, so browsers must not treat them as pages of the dashboard.
+  // Any client can write a value, including HTML with scripts. So tell browsers not to run a value
+  // as if it were a page of the dashboard.
   response.setHeader('Content-Security-Policy', "default-src 'none'; sandbox")
   response.setHeader('X-Content-Type-Options', 'nosniff')
   response.setHeader('Cache-Control', 'no-store')

@@ -77,8 +77,8 @@ class AdminHttp {
     this.#guard = new AdminGuard(options)
     const intervalMs = options.view.snapshots.rateLimiterIntervalMs
     this.#limiters = {
-      // Apache reads this interval as microseconds, and backup tools rely on the much shorter limit
-      // that results.
+      // Apache treats the configured interval as microseconds for snapshots, which makes it 1,000
+      // times shorter. We do the same, because backup tools rely on the shorter limit.
       snapshot: new IntervalLimiter(intervalMs / 1000),
       restore: new IntervalLimiter(intervalMs),
     }
@@ -184,8 +184,8 @@ class AdminHttp {
     if (!snapshots.isRestorable) {
       return sendAnswer(response, 500, operation, 'needs serializeLastProcessedZxid.enabled=true')
     }
-    // Check this before the rate limit, so that the administrator can apply the remedy and try
-    // again at once.
+    // Check whether a restore is possible before applying the rate limit. A refused restore then
+    // doesn't count, so the administrator can fix the cause and try again at once.
     const restoreRefusal = operation === 'restore' ? snapshots.restoreRefusal() : undefined
     if (restoreRefusal !== undefined) {
       metrics.restore_error_count.value++

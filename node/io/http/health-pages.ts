@@ -63,8 +63,8 @@ export function healthPage(
         // The operator replaces a CA in steps, and after each step waits until all members have
         // loaded the new certificates.
         certificates: view.certificate('members')?.fingerprints,
-        // The operator can't test this itself: its own DNS lookups may work while a NetworkPolicy
-        // blocks those of the members.
+        // Report the member's failed DNS lookups. The operator can't detect them itself, because
+        // its own lookups may work while a NetworkPolicy blocks those of the members.
         failedLookups: failedLookups(),
         ...pod.space(),
         ...pod.migration?.(),

@@ -81,8 +81,8 @@ export function createHttpServer(
   onRequest: RequestListener,
   isUpgraded: (request: IncomingMessage) => boolean = () => false,
 ): HttpServer {
-  // An import would read all exports of the module. One of those is a getter that loads the whole
-  // fetch client: 28 ms at every start, instead of 2.
+  // Don't `import` node:http, because an import reads all exports of the module. One of them is a
+  // getter that loads the whole fetch client, so each start would take 28 ms here instead of 2.
   const http = process.getBuiltinModule('node:http')
   return http.createServer({ shouldUpgradeCallback: isUpgraded }, (request, response) => {
     // A response gets the socket when the previous one has been sent.

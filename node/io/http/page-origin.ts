@@ -47,7 +47,8 @@ export function originRefusal(
     return `${name} is not known as a name of this member; dashboard.hosts in zoo.cfg lists them`
   }
   const { origin } = headers
-  // Requests for images and scripts have no Origin header. A link that a user follows is harmless.
+  // Also check `Sec-Fetch-Site`, because cross-site requests for images and scripts have no Origin
+  // header. Following a link is harmless, and is allowed.
   if (headers['sec-fetch-site'] === 'cross-site' && headers['sec-fetch-mode'] !== 'navigate') {
     return 'a page of another site may not send requests to this member'
   }
@@ -76,8 +77,8 @@ export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): 
 
 /**
  * Whether a request may come from a web page. The check looks for headers that browsers send. A
- * page's scripts can change some of them, but cannot remove them. Browsers send either all
- * `Sec-Fetch-` headers or none, whereas Node.js sends only one.
+ * page's scripts can change some of them, but cannot remove them. Node.js sends one `Sec-Fetch-`
+ * header too, but can be told apart, because browsers send either all of those headers or none.
  */
 export function mayBePage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   if ('sec-fetch-mode' in headers && !('sec-fetch-site' in headers)) return false

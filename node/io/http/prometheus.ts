@@ -276,7 +276,8 @@ export async function makePrometheusExporter(
   const make = (lag?: EventLoopLag): PrometheusExporter =>
     new PrometheusExporter(registry, metrics, clock, timers, lag, view)
   if (!isRuntimeExported) return make()
-  // prom-client's own delay histogram is not used, so its timer need not run.
+  // We don't use prom-client's histogram of event loop delays, so give its timer the longest
+  // possible period.
   client.collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS })
   for (const name of LAG_NAMES) registry.removeSingleMetric(name)
   countDescriptors(client.Gauge, registry)

@@ -21,13 +21,15 @@ function announceHealthPort(
   listeners: Listeners,
 ): void {
   const { admin, client } = config
-  // The AdminServer is preferred, because its requests don't appear in the clients' statistics.
+  // Prefer the AdminServer for the health check, because its requests don't appear in the client
+  // statistics.
   const hasHttp = listeners.adminPort !== undefined && !admin.forceHttps
   const address = hasHttp ? { ...admin.address, port: listeners.adminPort } : client.plain
   if (address === undefined) return
   const host = isAnyHost(address.host) ? '127.0.0.1' : address.host
   try {
-    // Containers can share /dev/shm, but each has a mount namespace of its own.
+    // Put the id of the mount namespace into the file name. Several containers can share /dev/shm,
+    // but each has its own mount namespace.
     const file = `${folder}/zkcluster-${readlinkSync('/proc/self/ns/mnt')}`
     writeWhole(file, `${hasHttp ? 'http' : 'srvr'} ${host} ${address.port}\n`)
   } catch (error) {

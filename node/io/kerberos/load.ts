@@ -23,11 +23,13 @@ const MEMORY = '/dev/shm'
 export function loadKerberos({ auth, quorum }: Config, log: Log): MemberKerberos {
   const { configPath } = auth.kerberos
   if (configPath !== undefined) {
-    // The library would silently skip a file that it cannot read.
+    // Check that the file is readable, because the Kerberos library would silently skip an
+    // unreadable file.
     accessSync(configPath, constants.R_OK)
     process.env['KRB5_CONFIG'] = configPath
   }
-  // Each log-in writes to the replay cache. Its default, /var/tmp, may be read-only or slow.
+  // Keep Kerberos's replay cache in memory if possible. Each login writes to that cache, and its
+  // default folder, /var/tmp, may be read-only or slow.
   if (isWritable(MEMORY)) process.env['KRB5RCACHEDIR'] ??= MEMORY
   const open = (service: KerberosService | undefined): Acceptor | undefined => {
     return service && openAcceptor(service)

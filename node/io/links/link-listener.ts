@@ -32,7 +32,7 @@ export async function listenForLinks(
 export async function linkHost(host: string, log?: Log): Promise<string | undefined> {
   const at = await bindHost(host)
   if (at !== undefined && isLoopback(at) && !isLoopback(host)) {
-    // Debian's /etc/hosts maps the machine's own name to 127.0.1.1.
+    // A common cause is Debian's /etc/hosts, which maps the machine's own name to 127.0.1.1.
     const advice = `another address for ${host} in /etc/hosts, or quorumListenOnAllIPs=true`
     log?.warn('other machines cannot reach this member', { host, address: at, advice })
   }

@@ -42,7 +42,7 @@ export class MemberNetwork extends QuorumLinks implements Network {
         ...both,
         maxFieldBytes: config.limits.maxBufferBytes + config.limits.maxBufferExtraBytes,
         observerMasterPort: quorum.observerMasterPort,
-        // This is two ping intervals.
+        // The leader pings twice per tick, so one tick of silence is two ping intervals.
         silentMs: config.tickTimeMs,
         isAlwaysPacked: quorum.compression === 'always',
         security: withAuth(security, auth),

@@ -155,8 +155,8 @@ export class QuorumLinks {
   answerChecks(isOn: boolean): void {
     if (isOn === (this.#checkedPorts !== undefined)) return
     this.#checkedPorts?.stopAccepting()
-    // The handshakes are completed, because archivers try every quorum port to find the leader, and
-    // would warn about a failed one.
+    // Complete the handshakes even though this member doesn't lead. Archivers try every quorum port
+    // to find the leader, and would log a warning for each failed handshake.
     this.#checkedPorts = isOn ? this.#portsFor('quorum', socket => socket.destroy()) : undefined
     this.#follow()
   }
@@ -192,8 +192,9 @@ export class QuorumLinks {
     }
     dial(this.#options, {
       candidates: [addresses],
-      // A call that only checks whether the other process exists skips TLS. The kernel still
-      // accepts connections for a suspended process, but a TLS handshake would never complete.
+      // Skip TLS if the connection only checks whether the other process exists. If that process
+      // is suspended, the kernel still accepts the connection, but a TLS handshake would never
+      // complete.
       transport: socketTransport(isProof ? PLAINTEXT : this.#options.security),
       onConnected: socket => {
         const link = this.#adopt(socket, this.#options.newDatabase)
@@ -275,15 +276,16 @@ export class QuorumLinks {
     if (!isInfo || data === null) return
     const { features, processId, serverId } = readLearnerInfo(data)
     const id = Number(serverId)
-    // An archiver is an observer with a negative id. It announces features, unlike Apache's
-    // observers, and sends no process id, unlike zkcluster's members.
+    // An archiver is an observer with a negative id. Two things distinguish it from other
+    // observers. Unlike Apache's observers, it announces features. Unlike zkcluster's members, it
+    // sends no process id.
     const isArchiver =
       type === PacketType.observerInfo && id < 0 && features !== 0 && processId === undefined
     if (isArchiver) {
       this.#options.log.info('an archiver has connected', { address: link.socket.remoteAddress })
     } else if (memberOf(this.#membership, id) === undefined) {
-      // Only warn. A new member connects before the reconfig that adds it, and observers may never
-      // be in the configuration.
+      // Warn about an unlisted learner, but don't refuse it. A new member connects before the
+      // reconfig that adds it, and some observers are never in the configuration.
       this.#warnings.warn('a learner joins that no configuration lists', {
         learner: Number.isSafeInteger(id) ? id : 'without an id',
         address: link.socket.remoteAddress,

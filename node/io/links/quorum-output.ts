@@ -26,8 +26,8 @@ import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
 /**
- * The limit for the packets that queue up while a snapshot is being sent. Sending a snapshot can
- * take a long time even if the learner reads fast.
+ * The limit for the packets that queue up while a snapshot is being sent. It is higher than the
+ * normal limit, because sending a snapshot can take a long time even if the learner reads fast.
  */
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */
@@ -193,7 +193,8 @@ export class QuorumOutput {
   ): Promise<void> {
     try {
       for (let chunk = tree.next(); chunk !== null; chunk = tree.next()) {
-        // Copy the chunk, because the tree writer reuses its buffer for the next chunk.
+        // The chunk must be compressed or copied before it is queued, because the tree writer
+        // reuses its buffer for the next chunk.
         const bytes = isCompressed ? await compressedBlock(chunk) : Buffer.from(chunk)
         if (this.#isOver) return
         this.#socket.write(bytes)

@@ -11,7 +11,7 @@ const STDOUT = 1
  * the disk allows it.
  */
 export function standardOutput(): Output {
-  // The reader of the log may exit.
+  // Ignore write errors, which occur if the process that reads the log exits.
   process.stdout.on('error', () => undefined)
   const kind = fstatSync(STDOUT)
   if (kind.isFIFO() || kind.isSocket() || process.stdout.isTTY) return process.stdout

@@ -28,8 +28,8 @@ interface ClientListenerOptions {
 }
 
 /**
- * Java's default of 50 overflows when many clients connect at once. Each of them then waits a
- * second until TCP repeats its SYN.
+ * Java's default of 50 overflows when many clients connect at once. A client that doesn't fit into
+ * the backlog then waits a second, until TCP resends its SYN.
  */
 const DEFAULT_BACKLOG = 1024
 

@@ -15,8 +15,9 @@ export class HandshakeQueue {
     const begin = this.#waiting.shift()
     this.#isRoundUsed = begin !== undefined
     if (begin === undefined) return
-    // Report this like a newly accepted connection, because waiting handshakes also need one round
-    // of the event loop each.
+    // Count a waiting handshake as a newly accepted connection. Like a connection in the listen
+    // backlog, it needs its own round of the event loop, so the `FairQueue` has to leave time for
+    // it.
     countNewConnection()
     setImmediate(this.#beginNext)
     begin()

@@ -1,4 +1,7 @@
-/** Collects the garbage of sockets in smaller portions than V8 would. */
+/**
+ * Triggers garbage collections more often than V8 would, so that the garbage from sockets is freed
+ * in smaller portions.
+ */
 import { collectYoung } from '../process/garbage.ts'
 
 /**

@@ -113,7 +113,7 @@ export class SocketTransport implements Transport {
 
   reset(): void {
     const { writableEnded, writableFinished, writableLength } = this.#socket
-    // libuv refuses a reset while it shuts a socket down.
+    // Don't reset a socket that is in the middle of shutting down, because libuv would refuse.
     const isShuttingDown = writableEnded && !writableFinished && writableLength === 0
     if (this.#tcp?.destroyed === false && !isShuttingDown) this.#tcp.resetAndDestroy()
     this.destroy()

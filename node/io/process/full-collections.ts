@@ -29,7 +29,8 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
     if (percent !== present) setFlagsFromString(`--heap-growing-percent=${percent}`)
     present = percent
   }
-  // A larger heap gets enough headroom from V8, and must not grow fourfold.
+  // Allow the extra growth only for a small heap. V8 already gives a larger heap enough headroom,
+  // and letting it grow fourfold would use too much memory.
   const follow = (): void => allow(isHeapSmall() ? Growth.smallHeap : Growth.asV8Decides)
   allow(Growth.loading)
   return () => {

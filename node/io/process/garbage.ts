@@ -49,7 +49,8 @@ export function limitYoung(maxBytes: number): void {
 
 function collect(options: NodeJS.GCOptions): void {
   if (collector === undefined) {
-    // The flag affects only new contexts.
+    // The flag affects only contexts that are created afterwards, so `gc` has to be taken from a
+    // new context.
     setFlagsFromString('--expose-gc')
     collector = runInNewContext('gc') as NodeJS.GCFunction
     setFlagsFromString('--no-expose-gc')

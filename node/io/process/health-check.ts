@@ -29,7 +29,8 @@ export async function healthProblem(
   try {
     ports = ownPorts(args, environment)
   } catch (error) {
-    // The member cannot have started with this configuration either.
+    // A member can't have started with an invalid configuration either, so report the error as the
+    // health problem.
     return (error as Error).message
   }
   const { admin, plain } = ports
@@ -101,7 +102,8 @@ function ask(
 ): Promise<number | string | undefined> {
   return new Promise(resolve => {
     const target = { ...near(place), path: '/ready', timeout: TIMEOUT_MS }
-    // This is the local machine, so the names in its certificate do not matter.
+    // Don't verify the certificate. We are connecting to the local machine, so the names in the
+    // certificate don't matter.
     const request = get({ ...target, rejectUnauthorized: false, agent: false }, response => {
       response.resume()
       resolve(response.statusCode)

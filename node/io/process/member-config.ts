@@ -111,8 +111,8 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   const findings = new Findings()
   const variables = new BitnamiVariables(environment, reader(findings), findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
-  // Helm charts set ERROR by default. We use `warn` instead, because a member that needs an
-  // administrator's decision says so in a warning.
+  // Helm charts set the log level ERROR by default. We use `warn` instead, because otherwise the
+  // administrator would miss the warning in which a member asks for a decision.
   return level === 'error' ? 'warn' : level
 }
 

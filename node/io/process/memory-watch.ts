@@ -44,7 +44,7 @@ export function watchMemory(memory: Memory, timers: Pick<Timers, 'every'>, log: 
   let limitBytes = memory.limitBytes()
   timers.every(PERIOD_MS, () => {
     const used = memory.usedBytes()
-    // The limit may have been raised.
+    // Read the memory limit again before warning, because it may have been raised.
     if (used >= limitBytes * LOW_USAGE) limitBytes = memory.limitBytes()
     if (used < limitBytes * LOW_USAGE) isReported = false
     if (used < limitBytes * FULL || isReported) return

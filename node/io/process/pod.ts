@@ -179,7 +179,7 @@ function begin(
   makeDirs(conf)
   if (start.wipe !== undefined) write(join(conf, 'wiped-at'), `${start.wipe.version}\n`)
   // Write the marker before zoo.cfg. Otherwise a crash in between would leave a configuration
-  // without a marker, which means that the transaction log is lost.
+  // without a marker, and the next start would conclude that the transaction log is lost.
   if (hasLog) write(join(paths.log, LOG_MARK), `${start.id}\n`)
   const configPath = join(conf, 'zoo.cfg')
   write(configPath, start.zooCfg)

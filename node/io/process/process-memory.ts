@@ -12,8 +12,8 @@ import { socketBytesByPeer } from './socket-table.ts'
  */
 const NEAR: number = 7 / 8
 /**
- * The next collection waits until the process has grown by this share of its size. Above the safe
- * size, it also runs after AGAIN_MS.
+ * After a collection, the next one runs only when the process has grown by this share of its size.
+ * While the process is above the safe size, a collection also runs once AGAIN_MS has passed.
  */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000
@@ -56,8 +56,8 @@ export class ProcessMemory implements SystemMemory {
     this.#heapMostBytes = Math.max(this.#heapMostBytes, heapBytes())
     if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
     collectOld()
-    // Another thread frees the dead buffers. A second collection waits for that thread, so the
-    // measurement below is accurate.
+    // Collect a second time. V8 frees dead buffers on another thread, and the second collection
+    // waits for that thread, which makes the measurement below accurate.
     collectYoung()
     // V8 keeps the pages of a heap that has shrunk in a pool, where the tree cannot use them.
     if (this.#heapMostBytes - heapBytes() > safeBytes * POOLED && anonymousBytes() > safeBytes) {

@@ -38,7 +38,8 @@ export function watchSaslUsers(
   }
   const reloadMembers: Reload = text => {
     const read = jaasFile.readMembers(() => text)
-    // A change to Kerberos needs a restart.
+    // Keep the previous passwords if the file has switched to Kerberos, because that change takes
+    // effect only after a restart.
     if (read.login !== undefined) members = read
   }
   const reloads = [

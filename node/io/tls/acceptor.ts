@@ -107,7 +107,7 @@ class Acceptor {
     this.#warnings = new WarningLimiter(log, systemClock)
     this.#server = createServer({
       requestCert: rules.clientAuth !== 'none',
-      // OpenSSL then tells a client without a certificate what is missing.
+      // With this option, OpenSSL tells a client that sent no certificate that one is required.
       rejectUnauthorized: rules.clientAuth === 'need',
       handshakeTimeout: HANDSHAKE_LIMIT_MS,
     })
@@ -144,7 +144,8 @@ class Acceptor {
 
   /** Handles a new connection: passes it to one of the callbacks, or closes it. */
   take(socket: Socket): void {
-    // Node.js caches the address if it is read before the socket closes.
+    // Read the address now. Node.js then caches it, so it is still available after the socket has
+    // closed.
     void socket.remoteAddress
     const stopWaiting = (): void => {
       clearTimeout(limit)
@@ -163,7 +164,7 @@ class Acceptor {
       else if (this.#handlers.schedule === undefined) begin()
       else this.#handlers.schedule(begin)
     }
-    // A silent client does not speak TLS.
+    // A client that sends nothing isn't using TLS, because a TLS client always speaks first.
     const limit = setTimeout(() => {
       stopWaiting()
       this.#takePlain(socket)
@@ -183,9 +184,9 @@ class Acceptor {
     // Check for renewed certificates at each handshake. We don't subscribe to changes, because no
     // event would tell us when the port has closed.
     if (this.#options !== options) this.#use(options)
-    // Use TLS 1.2 if weak certificates are allowed and the client offers it. With TLS 1.3, OpenSSL
-    // doesn't ask for SHA-1 signatures, and Java sends a certificate with such a signature only if
-    // it is asked for.
+    // Use TLS 1.2 if weak certificates are allowed and the client offers it. With TLS 1.3, a Java
+    // client wouldn't send a certificate that is signed with SHA-1. Java sends one only if the
+    // server lists SHA-1 as acceptable, and OpenSSL doesn't list it in TLS 1.3.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
     this.#server.emit('connection', socket)
@@ -215,7 +216,8 @@ class Acceptor {
     socket.on('error', fail)
     const rejection = await this.#verify(socket)
     this.#handlers.onEnd?.(rejection === undefined)
-    // Node.js cannot send an alert after the handshake, so only the log has the reason.
+    // The client isn't told why it was rejected, because Node.js can't send a TLS alert after the
+    // handshake. The reason appears only in our log.
     if (rejection !== undefined) return this.#refuse(socket, rejection)
     socket.off('error', fail)
     if (!socket.destroyed) this.#handlers.onSecure(socket)

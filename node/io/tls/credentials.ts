@@ -183,8 +183,8 @@ export class TlsCredentials {
     this.#authorities = authorities ?? []
     const { weakness } = this.#best
     if (weakness === undefined || allowWeakCertificates) return
-    // Only a warning can reveal this, because OpenSSL presents a certificate even if peers won't
-    // accept its signature.
+    // Warn about a weak certificate. There would be no other sign of the problem here, because
+    // OpenSSL presents a certificate even if peers won't accept its signature.
     const keys = `${this.prefix}*`
     this.#log.warn('peers may refuse the certificate of this member', { keys, reason: weakness })
   }
@@ -199,7 +199,7 @@ export class TlsCredentials {
     const reasons: string[] = []
     for (const { key, certificates } of identities) {
       const chain = certificates.map(pem => new X509Certificate(pem))
-      // Clients do not check the signature of a root.
+      // A weak signature on the root certificate doesn't matter, because clients don't check it.
       const root = chain.find(each => each.issuer === each.subject && each.ca)
       const weakness = weaknessOf(chain, STRONG, root)
       try {

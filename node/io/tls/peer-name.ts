@@ -30,8 +30,9 @@ export function serverNameOf(host: string): string {
 
 /**
  * Compares the certificate with the address and the host. If no host is known, `mayAskDns` allows a
- * lookup of the address's names. If the host is known, only that name counts. A lookup would let an
- * impostor pass with a valid certificate for its own name.
+ * lookup of the address's names. If the host is known, only that name counts. We don't look up the
+ * address in that case, because an impostor at that address could then pass with a valid
+ * certificate for its own name.
  */
 export async function isNamedBy(
   certificate: X509Certificate,
@@ -53,8 +54,8 @@ export async function isNamedBy(
 }
 
 /**
- * All names of an address, from the operating system, as in Java, and from DNS. `reverse` alone
- * omits the first name of a line in /etc/hosts.
+ * Returns all names of an address. It asks the operating system, as Java does, and also DNS.
+ * `reverse` alone isn't enough, because it omits the first name on a line of /etc/hosts.
  */
 async function namesOf(ip: string): Promise<ReadonlySet<string>> {
   const [{ hostname }, others] = await Promise.all([

@@ -15,8 +15,8 @@ import { reasonOf } from './reason.ts'
 
 /**
  * Secures the links. A running ensemble switches to TLS in three steps, and back in reverse order.
- * First all members accept both kinds (`portUnification`). Then all open TLS connections
- * (`sslQuorum`). Then none accepts plaintext.
+ * First, all members accept both TLS and plaintext (`portUnification`). Second, all members use TLS
+ * for the connections that they open (`sslQuorum`). Third, all members stop accepting plaintext.
  */
 export function secureLinks(
   credentials: TlsCredentials,
@@ -93,9 +93,10 @@ function openSecure(
       lookup: lookupMember,
       secureContext: credentials.context,
       servername: serverNameOf(host),
-      // `verify` checks the certificate and the name.
+      // Turn off Node.js's own check, because our `verify` checks the certificate and the name.
       rejectUnauthorized: false,
-      // `verify` also accepts an address, and may ask DNS.
+      // Turn off Node.js's host name check. Our `verify` does that check instead, because it also
+      // accepts an IP address and may use DNS.
       checkServerIdentity: () => undefined,
     },
     () => void verify(),

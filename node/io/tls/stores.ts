@@ -153,7 +153,7 @@ const TRUSTED_KEY_USAGE = '2.16.840.1.113894.746875.1.1'
 async function readPkcs12(bytes: Buffer, password: string): Promise<Contents> {
   const { default: forge } = await import('node-forge')
   const { asn1, pki, pkcs12, util } = forge
-  // The library drops attributes without a name.
+  // Register a name for this attribute, because the library drops attributes that have no name.
   pki.oids[TRUSTED_KEY_USAGE] = TRUSTED_KEY_USAGE
   const store = pkcs12.pkcs12FromAsn1(
     asn1.fromDer(util.createBuffer(bytes.toString('latin1'))),
@@ -205,7 +205,8 @@ function chainOf(own: X509Certificate, known: readonly X509Certificate[]): X509C
     const issuers = known.filter(
       each => !chain.some(one => isSameCertificate(one, each)) && isIssuedBy(last, each),
     )
-    // A renewed authority may have the same key as the old one.
+    // Several certificates may match as the issuer, because a renewed CA may have the same key as
+    // the old one. Prefer one that is valid now.
     next = issuers.find(isCurrent) ?? issuers[0]
   }
   return chain

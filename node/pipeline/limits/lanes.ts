@@ -9,8 +9,8 @@ import { intAt } from '../../../lib/wire/reader.ts'
 import type { TxnBody } from '../../../lib/wire/records/txn.ts'
 
 /**
- * Writes up to this weight belong to no lane, because `globalOutstandingLimit` limits their memory
- * well enough.
+ * Writes whose estimated memory (their weight) is at most this are not counted in any lane.
+ * `globalOutstandingLimit` already limits their total memory well enough.
  */
 export const UNWEIGHED_BYTES: number = 2 << 10
 const HEAVY_BYTES: number = 128 << 10
@@ -50,8 +50,9 @@ export function txnWeight(body: TxnBody, sizeBytes: number): number {
 }
 
 /**
- * Whether a multi would need megabytes once it is parsed. The member reviews its memory before
- * parsing it, because afterwards a garbage collection could not free the parts.
+ * Whether a multi would need megabytes once it is parsed. The member checks its memory use before
+ * it parses such a multi. After parsing, the multi's operations are in use, so a garbage collection
+ * could not free them.
  */
 export function isHugeMulti(type: number, sizeBytes: number): boolean {
   return type === OpCode.multi && sizeBytes > HEAVY_BYTES

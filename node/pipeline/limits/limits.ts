@@ -32,8 +32,8 @@ export type ThrottledRequest =
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
 /**
- * How long a forwarded write of a closed connection stays counted. It needs a limit, because a
- * write that a former leader has lost is never committed.
+ * How long a forwarded write of a closed connection stays counted. Without this limit, a write that
+ * a former leader has lost would stay counted forever, because it is never committed.
  */
 const ORPHAN_MAX_MS = 5000
 
@@ -41,9 +41,10 @@ const ORPHAN_MAX_MS = 5000
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 
 /**
- * The limit for the total weight of one connection's requests in flight. It is needed because
- * another client's write has to wait for all of them. The weight of a write is its `writeWeight`. A
- * long read that waits behind a write counts too, because it is answered together with that write.
+ * The limit for the total weight of one connection's requests in flight. Without it, one connection
+ * could delay other clients for long, because their writes have to wait for all of these requests.
+ * The weight of a write is its `writeWeight`. A long read that waits behind a write counts too,
+ * because it is answered together with that write.
  */
 export const WEIGHT_MAX: number = 8 << 20
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
@@ -101,7 +102,10 @@ export class Limits {
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
   readonly #memory: MemoryBudget
-  /** Forwarded writes whose connection has ended. They stay in their lane until their commit. */
+  /**
+   * The weights of forwarded writes whose connection has ended. These writes still count towards
+   * the memory limit of their lane until they are committed.
+   */
   readonly #orphans = new Map<string, number>()
   /** Sizes of the large requests in flight. */
   readonly #large = new Map<object, number>()
@@ -302,8 +306,9 @@ export class Limits {
    */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    // Hold a connection for its weight only while its oldest request waits for the member. Other
-    // requests are answered only after the connection is released, so it would wait forever.
+    // Pause a connection for exceeding `WEIGHT_MAX` only while its oldest request is waiting for
+    // the member. Any other request is answered only after the connection resumes, so pausing the
+    // connection would block it forever.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
@@ -313,11 +318,11 @@ export class Limits {
   }
 
   /**
-   * Whether the next request of the connection is a large read for whose reply there is no room.
-   * Such a read can't wait long: a client gives up after two thirds of its timeout, and may have
-   * been idle for one third. So a read becomes overdue within a quarter of the timeout. The
-   * deadlines are aligned to the clock, so that waiting reads are served together, and share one
-   * version of a znode that changes often.
+   * Whether the connection's next request is a large read that must wait, because there is not
+   * enough memory for its reply. Such a read can't wait long: a client gives up after two thirds of
+   * its timeout, and may have been idle for one third. So a read becomes overdue within a quarter
+   * of the timeout. The deadlines are aligned to the clock, so that waiting reads are served
+   * together, and share one version of a znode that changes often.
    */
   waitsForRoom({ session, waiting }: Connection): boolean {
     if (!this.#memory.isShortOfRoom) return false
@@ -334,7 +339,10 @@ export class Limits {
     connection.pause(Pause.backPressure)
   }
 
-  /** Limits what piles up on a connection while its session is being created. */
+  /**
+   * Stops reading from a connection that sends too much data while its session is still being
+   * created.
+   */
   holdIfFlooded(connection: Connection): void {
     if (connection.phase !== Phase.attaching) return
     if (connection.unreadBytes > UNREAD_REQUESTS_PAUSE_BYTES) this.hold(connection)

@@ -1,12 +1,15 @@
 import type { Connection } from '../connection.ts'
 
 /**
- * The size of a burst, as a time. A connection may use as much at once as its rate allows in this
- * time.
+ * The size of the allowed burst, expressed as a time. A connection may send all the requests that
+ * its rate allows in this period at once.
  */
 export const BURST_MS = 1000
 
-/** A token bucket for each connection. A request costs the time that it takes at the given rate. */
+/**
+ * A token bucket for each connection. The cost of a request is a time: at 100 requests per second,
+ * for example, each request costs 10 ms.
+ */
 export class RateLimiter {
   /** For each connection, the monotonic time up to which its requests have used up the rate. */
   readonly #dueMs = new WeakMap<Connection, number>()

@@ -119,8 +119,9 @@ export class SessionLimits {
     const owned = this.#owned
     const applied = tree.ephemerals.countOf(session)
     if (owned.zxid !== changes.zxid) {
-      // Start with an upper bound, because the exact number costs two lookups for each pending
-      // change.
+      // Start with an upper bound for the session's pending ephemeral znodes. The exact number
+      // costs two lookups for each pending change, so it is computed only if the upper bound
+      // reaches the limit.
       Object.assign(owned, { zxid: changes.zxid, count: 0, before: changes.size, isExact: false })
     }
     if (!owned.isExact && applied + owned.before + owned.count >= maxEphemerals) {

@@ -25,7 +25,8 @@ export function limitUnread(connection: Connection): void {
   if (output.unsentBytes <= UNREAD_REPLIES_PAUSE_BYTES) return
   output.flush()
   const unsent = output.unsentBytes
-  // A single reply may exceed the limit, and more output may follow it.
+  // A single reply may be larger than the limit, and more output may follow it. So raise the limit
+  // to fit the client's longest reply, plus a margin.
   const longestBytes = output.longestBytes + UNREAD_REPLIES_PAUSE_BYTES
   if (unsent <= Math.max(UNREAD_REPLIES_MAX_BYTES, longestBytes)) return
   connection.refuse(`${unsent} bytes of replies and notifications are not being read`)

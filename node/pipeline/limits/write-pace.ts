@@ -13,8 +13,8 @@ const FILL_SECONDS = 20
 /** The lowest rate. The writes for locks and service registrations stay far below this rate. */
 const LEAST_BYTES_PER_SECOND: number = 32 << 10
 /**
- * How long a rate limit applies unless it is renewed. It has to expire, because the voter may never
- * return.
+ * How long a rate limit applies unless it is renewed. The limit has to expire, because the voter
+ * that was catching up may never return, and writers would then be slowed down forever.
  */
 const LASTS_MS = 10_000
 
@@ -41,13 +41,19 @@ export class WritePace {
     if (bytesPerSecond > 0) this.#untilMs = this.#clock.monotonicMs() + LASTS_MS
   }
 
-  /** Lowers the rate, because a backlog of this size has overflowed at the current one. */
+  /**
+   * Lowers the allowed write rate. Call this when the leader's backlog for a voter, whose size is
+   * `backlogBytes`, has overflowed at the current rate.
+   */
   lower(backlogBytes: number): void {
     const rate = this.bytesPerSecond / 4 || backlogBytes / FILL_SECONDS
     this.set(Math.floor(Math.max(LEAST_BYTES_PER_SECOND, rate)))
   }
 
-  /** Keeps the rate in force, because the transfer is making progress. */
+  /**
+   * Extends the current rate limit. Call this while the snapshot transfer to the voter is making
+   * progress.
+   */
   renew(): void {
     this.set(this.bytesPerSecond)
   }

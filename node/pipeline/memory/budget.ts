@@ -60,8 +60,8 @@ export class MemoryBudget {
   readonly #holdings = new Map<Holder, Holding>()
   #dropped: { readonly holder: Holder; readonly reason: string }[] = []
   /**
-   * The memory of the output of holders that were just dropped. Their sockets release it only when
-   * the round of the event loop ends.
+   * The memory of the unsent output of clients that were just disconnected. Their sockets release
+   * this memory only at the end of the current round of the event loop.
    */
   #pinnedBytes = 0
   #creditBytes = 0
@@ -129,7 +129,7 @@ export class MemoryBudget {
   /** The memory limit for transactions that wait for the next write to the log. */
   get unwrittenMaxBytes(): number {
     const { backlogBytes, laneBytes } = this.#shares
-    // The buffer that holds them grows by doubling.
+    // The buffer that holds the unwritten transactions grows by doubling, so leave room for that.
     return Math.max(2 * laneBytes, Math.min(backlogBytes, -this.#excessBytes / 4))
   }
 
@@ -172,9 +172,9 @@ export class MemoryBudget {
   }
 
   /**
-   * Called before large output that can't wait is sent. If the holders that were already dropped
-   * still pin too much memory, dropping more would free nothing in time, so this holder itself is
-   * dropped.
+   * Called before large output that can't wait is sent. Clients that were just disconnected keep
+   * their memory until their sockets release it. If they already keep too much, disconnecting more
+   * clients would free nothing in time. In that case, this method disconnects `holder` itself.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
     const { pinnedMaxBytes, usedBytes } = this.#decision
@@ -195,7 +195,10 @@ export class MemoryBudget {
     this.#holdings.delete(holder)
   }
 
-  /** Records that the member may now hold this many more bytes. Call it only within a turn. */
+  /**
+   * Records that the member may now hold this many more bytes. Call this only inside
+   * `Pipeline.turn`.
+   */
   charge(bytes: number): void {
     this.#creditBytes -= bytes
     if (this.#creditBytes < 0) this.review()
@@ -210,8 +213,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether a connection is admitted. An address may still connect when it can't open sessions, so
-   * that probes and `zk status` keep working.
+   * Whether a connection is admitted. An address that may not open any more sessions may still
+   * connect, so that probes and `zk status` keep working.
    */
   admitsConnection(address: string): boolean {
     if (!this.#decision.admission.refusedConnections.has(address)) return true
@@ -234,7 +237,10 @@ export class MemoryBudget {
     return this.#shares.limitBytes !== limitBytes
   }
 
-  /** Measures all holders and applies the policy. Call it only within a turn. */
+  /**
+   * Measures the memory of all clients, and applies the policy. Call this only inside
+   * `Pipeline.turn`.
+   */
   review(): void {
     const { footprintBytes, replies } = this.#owner.database.tree
     const nowMs = this.#ports.clock.monotonicMs()
@@ -303,7 +309,10 @@ export class MemoryBudget {
     this.#pinnedBytes += replyBytes
   }
 
-  /** Schedules another turn, at whose end the reads that now have room are served. */
+  /**
+   * Schedules another `Pipeline.turn`. At its end, the waiting reads are served if there is now
+   * enough memory for their replies.
+   */
   #retryLater(): void {
     if (this.#willRetry) return
     this.#willRetry = true

@@ -1,23 +1,25 @@
 /**
- * Decides when to ask the kernel whether clients with full sockets are still reading. The answer
- * lists every socket, and blocks the member for about 8 ms per thousand of them. So we ask only if
- * such a client is about to lose its session, or may be disconnected to free memory.
+ * Decides when to ask the kernel whether clients with full sockets are still reading. The kernel's
+ * answer lists every socket, and reading it blocks the member for about 8 ms per thousand sockets.
+ * So we ask only if such a client is about to lose its session, or may be disconnected to free
+ * memory.
  */
 import type { Holding } from './holdings.ts'
 
 /**
- * A socket whose client has read nothing for this long counts as still, that is, as a candidate for
- * a check. Checks are at least this far apart.
+ * A socket counts as "still" once its client has read nothing for this long. Only still sockets
+ * give a reason to ask the kernel. This is also the minimum time between two checks.
  */
 const STILL_MS = 500
 /**
- * The number of checks within a session timeout. It takes two to see progress, and both have to
- * come before the session expires.
+ * How many times the kernel is asked within one session timeout. Two checks are needed to see that
+ * a client is making progress, and both must happen before its session expires.
  */
 const CHECKS_PER_TIMEOUT = 5
 /**
- * Still sockets are checked once they hold this share of the clients' memory. It is half the share
- * at which stalled clients are disconnected.
+ * The member asks the kernel about clients that seem to have stopped reading once they hold this
+ * share of the clients' memory. That is half of the share at which stalled clients are
+ * disconnected.
  */
 const CONTESTED_PART: number = 1 / 8
 
@@ -31,7 +33,10 @@ export class KernelChecks {
     if (hasChecked) this.#checkedAtMs = nowMs
   }
 
-  /** Whether the clients with still sockets hold much of the clients' memory. */
+  /**
+   * Whether the clients that seem to have stopped reading hold a large share of the clients'
+   * memory.
+   */
   holdMuchOf(maxBytes: number): boolean {
     const bytes = this.#still.reduce((sum, each) => sum + each.replyBytes + each.requestBytes, 0)
     return bytes > maxBytes * CONTESTED_PART

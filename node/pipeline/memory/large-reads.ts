@@ -5,7 +5,7 @@ import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import { childNamesBytes } from '../../tree/replies.ts'
 import { multiReadBytes } from '../ops/multi-read.ts'
 
-/** A read with a shorter reply never waits for room. */
+/** A read whose reply is shorter than this never has to wait for memory. */
 const LARGE_OUTPUT_BYTES: number = 32 << 10
 /** Operations whose reply or notifications repeat the paths in the request. */
 const ECHOES: ReadonlySet<number> = new Set([OpCode.sync, OpCode.setWatches, OpCode.setWatches2])

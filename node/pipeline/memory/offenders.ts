@@ -5,7 +5,10 @@ import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { Holder, Holding } from './holdings.ts'
 
-/** The status names a client for this long after it was refused or dropped. */
+/**
+ * After a client was refused or disconnected, the member's status reports that client for this
+ * long.
+ */
 const SHOWN_MS = 10_000
 
 export class Offenders {

@@ -12,14 +12,17 @@
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
-/** A connection may always have this much unsent output, so locks and pings never wait for room. */
+/**
+ * A connection may always have this much unsent output, so that replies to lock requests and pings
+ * never have to wait for memory.
+ */
 export const SMALL_OUTPUT_BYTES: number = 16 << 10
 /** A client that has taken none of its output for this long has stopped reading. */
 export const STALLED_MS = 5000
 
 /**
- * Once replies use this share of the room for replies, large ones are streamed from the tree
- * instead of being copied.
+ * Once replies use this share of the memory available for replies, large replies are streamed from
+ * the tree instead of being copied.
  */
 const STREAMED_PART: number = 1 / 4
 /** From this share of the clients' memory on, large reads are delayed for a limited time. */
@@ -28,8 +31,9 @@ const DELAYED_PART: number = 1 / 2
 const STOPPED_PART: number = 3 / 4
 /**
  * Two thresholds, as shares of the clients' memory. When connections and watches together reach the
- * first, the clients that hold the most get no more. Above the second, those clients are
- * disconnected, so that the rest stays available for requests and replies.
+ * first threshold, the clients that hold the most are refused further connections and watches.
+ * Above the second, those clients are disconnected, so that the rest stays available for requests
+ * and replies.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
@@ -48,7 +52,10 @@ const CAUSE_PART: number = 1 / 4
  * the limit again right away.
  */
 const HYSTERESIS_PART: number = 1 / 8
-/** The next review comes when clients have added this share of their memory. */
+/**
+ * The member measures all clients again once their memory use has grown by this share of the memory
+ * available to clients.
+ */
 const CREDIT_PART: number = 1 / 8
 /** Watches may use this share of the clients' memory, however many connections there are. */
 const WATCHES_LEAST_PART: number = 1 / 8
@@ -59,11 +66,11 @@ const WATCHES_LEAST_PART: number = 1 / 8
 const MINOR_PART: number = 1 / 8
 /** A session counts as small if its watches need at most this share of `clientBytes`. */
 const SMALL_PART: number = 1 / 128
-/** No client is disconnected for buffers of this size. */
+/** A client is never disconnected because of its buffers if they are no larger than this. */
 const TRIVIAL_BYTES: number = 4 << 10
 /**
- * When clients are ranked, the size of a client's buffers is added once more for each such period
- * in which it has read nothing, up to `STALLED_MS`.
+ * When the member chooses clients to disconnect, a client's buffers weigh more the longer it hasn't
+ * read anything. Their size is added once more for each period of this length, up to `STALLED_MS`.
  */
 const AGE_STEP_MS = 250
 
@@ -105,7 +112,7 @@ export interface Measurements<Client extends MemoryUsage> {
 
 export interface Drop<Client> {
   readonly client: Client
-  /** The sum that was too large, and its limit. */
+  /** The total memory use that exceeded its limit, and that limit. */
   readonly allBytes: number
   readonly maxBytes: number
 }
@@ -119,9 +126,9 @@ export interface MemoryAdmission {
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
   /**
-   * The addresses that are exempt from `clientWatchesMaxBytes`. They use little memory in total.
-   * One of their sessions may be the largest, but the shortage is caused by many smaller sessions
-   * at another address.
+   * The addresses that are exempt from `clientWatchesMaxBytes`. Each of these addresses uses little
+   * memory in total. It may have the single largest session, but that session isn't to blame,
+   * because the shortage is caused by many smaller sessions at another address.
    */
   readonly exemptFromWatchLimit: ReadonlySet<string>
   readonly refusedSessions: ReadonlySet<string>
@@ -132,7 +139,10 @@ export interface MemoryAdmission {
 
 export interface MemoryDecision<Client> {
   readonly drops: readonly Drop<Client>[]
-  /** What the remaining clients hold, and what they may hold. */
+  /**
+   * The memory that the clients still hold after this decision's disconnects, and the limit for
+   * that memory.
+   */
   readonly usedBytes: number
   readonly maxBytes: number
   /** The unsent output that one connection may have. */
@@ -163,8 +173,8 @@ export function decide<Client extends MemoryUsage>(
   const isCritical = excessBytes > (shares.limitBytes - shares.safeBytes) / 2
   const availableBytes = Math.min(
     shares.dataBytes + shares.clientBytes - measured.dataBytes,
-    // Use the process's size too, because the sums don't include garbage, free blocks and the links
-    // between members.
+    // Also take the size of the process into account, because our own sums don't include garbage,
+    // free blocks or the links between members.
     clients.sums.all + pinnedBytes - excessBytes,
   )
   const maxBytes = Math.floor(Math.max(shares.clientBytes / 2, availableBytes))
@@ -181,8 +191,8 @@ export function decide<Client extends MemoryUsage>(
   const isInTheWay = filledPart(0) > DELAYED_PART
   const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
   clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
-  // Never drop the last client for this reason, because a single client has a limit of its own
-  // (`unread-replies.ts`).
+  // Never disconnect the last remaining client because of the total unread output. The output of a
+  // single client is limited separately (`unread-replies.ts`).
   clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
 
@@ -240,8 +250,8 @@ class Clients<Client extends MemoryUsage> {
   }
 
   /**
-   * If the total of this `kind` is above `maxBytes`, drops clients in the given order until it is
-   * somewhat below.
+   * If all clients together use more than `maxBytes` of the memory named by `kind`, disconnects
+   * clients in the given order until the total is somewhat below `maxBytes`.
    */
   limit(
     kind: Exclude<Kind, 'buffers'>,
@@ -334,7 +344,8 @@ function admit(
   const watchesMaxBytes = Math.floor(
     Math.max(maxBytes * WATCHES_LEAST_PART, watchesBytes + freeBytes),
   )
-  // Far from the limits nothing is refused, so most reviews need no sums by address.
+  // Compute the sums by address only near the limits. Far from the limits nothing is refused, so
+  // most reviews don't need those sums.
   const addresses = freeBytes <= 0 || watchesBytes >= watchesMaxBytes / 2 ? byAddress(left) : []
   const where = (applies: (sums: AddressSums) => boolean): ReadonlySet<string> =>
     new Set(addresses.filter(applies).map(({ address }) => address))

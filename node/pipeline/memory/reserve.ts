@@ -22,16 +22,18 @@ const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
  */
 export const TINY_VALUE_MAX_BYTES = 40
 export const PATH_MAX_BYTES = 1024
-/** The growth that is allowed for a quota or a short ACL. */
+/** How many bytes of the reserve one change may use to set a quota or a short ACL. */
 const RULE_MAX_BYTES: number = 4 << 10
 /**
- * How many unproven parents a session may have. These are empty znodes that it has created, before
- * a new ephemeral znode proves that they are the parents of a lock.
+ * How many unproven parents a session may have. An unproven parent is an empty znode that the
+ * session has created with memory from the reserve. It becomes proven when the session creates an
+ * ephemeral znode, which suggests that it is the parent of a lock.
  */
 const UNPROVEN_MAX = 16
 /**
  * A session may exceed `UNPROVEN_MAX` while all unproven parents together use less than this share
- * of the reserve, because Curator starts all its recipes at once.
+ * of the reserve, because Curator starts all its recipes at once, and so creates many parents
+ * before the first ephemeral znode.
  */
 const UNCOUNTED_PART: number = 1 / 8
 /**
@@ -59,8 +61,9 @@ export class Reserve {
   readonly startBytes: number
   readonly #accounts = new Map<SessionId, Account>()
   /**
-   * The grants, by the path of the created znode. When the znode is deleted, its creator gets a
-   * refund, no matter which session deletes it.
+   * The memory that was granted from the reserve, by the path of the created znode. When the znode
+   * is deleted, the memory is credited back to the session that created it, even if another session
+   * deletes it.
    */
   readonly #grants = new Map<string, Grant>()
   #unprovenBytes = 0
@@ -116,9 +119,9 @@ export class Reserve {
     })
     const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
-    // Even above the limit, let a session continue a path that it has started. Otherwise many
-    // concurrent locks would each create half of their path, and none would get as far as its
-    // ephemeral znode.
+    // Even above the limit, let a session create the remaining parents of a path that it has begun
+    // to create. Otherwise many concurrent locks would each create half of their path, and none
+    // would get as far as its ephemeral znode.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
       if (grant === undefined || !account.unproven.has(grant)) return false
@@ -172,8 +175,9 @@ function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
     return changes.isNew(node) ? 'ephemeral' : 'existing'
   }
   if (!changes.hasNewValue(node) || isWithin(node.path, QUOTA_PATH)) {
-    // An administrator must be able to set an ACL or a quota in a full tree. Such changes outlive
-    // the session, so they share the limits of unproven parents and cannot use up the reserve.
+    // An administrator must be able to set an ACL or a quota in a full tree. The memory for such a
+    // change isn't freed when the session ends. So it counts towards the same limits as unproven
+    // parents, which keeps it from using up the reserve.
     return node.growthBytes > RULE_MAX_BYTES ? undefined : 'parent'
   }
   if (valueBytes > TINY_VALUE_MAX_BYTES) return undefined

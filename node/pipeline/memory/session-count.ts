@@ -1,7 +1,7 @@
 /**
  * Limits the number of sessions. A session outlives its connection, and uses memory on every
- * member. So a client that opens sessions and abandons them fills memory that disconnecting it
- * wouldn't free. Its new sessions must be refused instead.
+ * member. If a client keeps opening sessions and abandoning them, disconnecting it would free none
+ * of that memory. So the member refuses the client's new sessions instead.
  */
 import type { MemoryShares } from '../../config/memory.ts'
 

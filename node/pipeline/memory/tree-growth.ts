@@ -8,7 +8,9 @@ import type { PendingChanges } from '../pending-changes.ts'
 import { Reserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 
-/** The write that fills the tree may take this share of the reserve. */
+/**
+ * The write that makes the tree reach its limit may exceed that limit by this share of the reserve.
+ */
 const OVERSHOOT: number = 1 / 4
 
 export class TreeGrowth {
@@ -58,8 +60,8 @@ export class TreeGrowth {
       // The tree may already exceed the limit and the reserve, after the limit was lowered or under
       // an Apache leader. Locks must still work then, so the reserve starts at the current size.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      // Never move the start of the reserve up, or a fluctuating limit would add one reserve after
-      // another.
+      // Never raise the tree size at which the reserve begins. Otherwise a fluctuating limit would
+      // grant a new reserve each time, and the tree would keep growing.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
       this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }

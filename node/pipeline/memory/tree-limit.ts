@@ -78,8 +78,8 @@ export class TreeLimit {
   }
 
   /**
-   * Sets aside the memory that small sessions need, so that a client that fills the tree can't
-   * crowd them out.
+   * Lowers the tree's limit by the memory that small sessions need. Otherwise one client that fills
+   * the tree could leave no memory for those sessions.
    */
   leaveToClients(bytes: number): void {
     const { clientBytes, dataBytes } = this.#budget.shares

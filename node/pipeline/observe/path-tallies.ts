@@ -1,7 +1,7 @@
 /**
- * Counts the load by path in a table of fixed size. A path that finds no free slot is counted for
- * its nearest ancestor that has one. So a million different paths still show up as their subtree,
- * and a busy path almost always gets a slot before the table is full.
+ * Counts the load by path in a table of fixed size. If there is no free slot for a path, its load
+ * is added to its nearest ancestor that has a slot. So a million different paths still show up as
+ * their subtree, and a busy path almost always gets a slot before the table is full.
  */
 import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
@@ -15,8 +15,8 @@ export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
 /**
- * A path gets its own row if it has at least this share of a figure's total. Smaller ones count for
- * their parent.
+ * A path gets its own row if it has at least this share of a figure's total. The load of a path
+ * with a smaller share is added to its parent's row.
  */
 const ROW_PART: number = 1 / 50
 const SLASH = 0x2f

@@ -27,13 +27,13 @@ interface Client {
 }
 
 /**
- * The most connections that are tracked. Further ones count for their address, and further
- * addresses share one row.
+ * The most connections that are tracked. The load of further connections is counted under their
+ * address. If there are too many addresses as well, the remaining addresses share one row.
  */
 export const CONNECTIONS_MAX = 4096
 const ADDRESSES_MAX = 1024
 const OTHER_ADDRESSES = 'other addresses'
-/** Viewers that ask within this time get the same answer. */
+/** The shortest period that is measured. A query that comes sooner gets the previous answer. */
 const MEASURED_MIN_MS = 900
 /**
  * The offset of the path in a notification, after the frame length, reply header, type and state.
@@ -139,8 +139,9 @@ export class Counts {
   top(seconds: number): MemberTop {
     const tallies: [Client | string, Tally][] = []
     for (const [client, tally] of this.#connections) {
-      // Add closed connections to their address. Thousands of short connections are each too small
-      // to show up, but their total reveals the source.
+      // Count the load of closed connections under their address. If an address opens thousands of
+      // short connections, each one is too small to appear in the ranking, but their total does
+      // appear.
       if (client.isOpen) tallies.push([client, tally])
       else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
     }

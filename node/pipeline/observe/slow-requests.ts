@@ -29,11 +29,14 @@ export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
 }
 
 const NO_TIME: Before = { queue: 0, execution: 0 }
-/** Times below this share of the threshold aren't remembered. */
+/**
+ * The time that a request spent in a stage is recorded only if it reaches this share of the
+ * threshold for slow requests.
+ */
 const NOTABLE_PART: number = 1 / 10
 /**
- * The limit of log lines per stage in each period. One stall makes thousands of requests slow, and
- * a separate limit for each stage keeps the cause visible.
+ * The limit of log lines per stage in each period. A single stall makes thousands of requests slow.
+ * Each stage has its own limit, so that their lines can't crowd out the line that shows the cause.
  */
 export const LINES_PER_STAGE = 5
 const PERIOD_MS = 10_000
@@ -169,8 +172,8 @@ interface Facts {
 }
 
 /**
- * Describes a write for the log. The member that prepared it keeps only its transaction, which has
- * no path if it failed.
+ * Describes a write for the log. The member that prepared the write keeps only its transaction. A
+ * failed write's transaction has no path, so the path is then unknown.
  */
 function factsOf(request: WriteRequest | ForwardedWrite): Facts {
   const { type, bytes } = request

@@ -1,7 +1,8 @@
 /**
  * Remembers where the client of each session was last connected, and how that connection ended. The
  * leader decides that a session has expired, but only the client's member knows these facts, and
- * it may be gone by then. So learners report each change with the answer to the next ping.
+ * that member may be down by then. So learners report each change to the leader in their next ping
+ * reply.
  */
 import type { Clock } from '../../../lib/base/ports.ts'
 import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
@@ -15,11 +16,14 @@ import {
 export const NO_REQUEST = 'no request within the session timeout'
 export const NO_DATA = 'no data within the session timeout'
 /**
- * One answer to a ping carries this many notes at most. The remaining notes wait for the next
- * pings.
+ * The most notes about client connections that one ping reply carries. The remaining notes are sent
+ * with later ping replies.
  */
 const REPORT_MAX = 500
-/** A connection that ends so soon after a stall of this member has probably ended because of it. */
+/**
+ * If a connection ends within this time after this member has stalled, we assume that the stall was
+ * the cause.
+ */
 const AFTER_STALL_MS = 2000
 
 /** A session's newest connection. `connectedAtMs` is a time of this member's monotonic clock. */
@@ -155,8 +159,9 @@ export class Whereabouts {
   }
 
   /**
-   * Stores a sighting, unless another member has a newer connection. A member may report a
-   * connection long after its client has moved on.
+   * Stores what is known about a session's connection, unless the session has a newer connection on
+   * another member. A member may report a connection long after the client has moved to another
+   * member.
    */
   #keep(session: SessionId, sighting: Sighting): void {
     const known = this.#sightings.get(session)

@@ -25,7 +25,10 @@ interface Part {
   readonly err: ErrorCode
 }
 
-/** Measures the reply first, so that one which is too long takes no memory. */
+/**
+ * Answers a multiRead. It computes the size of the reply before building it, so that a reply that
+ * is too long uses no memory.
+ */
 export const multiRead: ReadHandler = ({ tree }, connection, reader, out) => {
   const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
   const parts: Part[] = []
@@ -40,8 +43,8 @@ export const multiRead: ReadHandler = ({ tree }, connection, reader, out) => {
 type Rights = Pick<Connection, 'mayRead'>
 
 /**
- * The size of the reply. The count stops above `mostBytes`. The reader stays where it is, and the
- * parts that were looked up are added to `parts`.
+ * Returns the size of the reply, but stops counting once the size exceeds `mostBytes`. The reader's
+ * position doesn't change. The operations that were looked up are added to `parts`.
  */
 export function multiReadBytes(
   tree: DataTree,

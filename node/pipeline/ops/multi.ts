@@ -153,7 +153,10 @@ function isFailure(part: SingleTxn): part is ErrorTxn {
   return part.type === OpCode.error && part.err !== ErrorCode.ok
 }
 
-/** The transaction that refuses `body`. In a multi, the first part that can add data fails. */
+/**
+ * Returns the error transaction that replaces `body` when the tree may not grow. In a multi, the
+ * error is reported for the first operation that can add data.
+ */
 export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
   const error: ErrorTxn = { type: OpCode.error, err }
   if (body.type !== OpCode.multi) return error

@@ -34,16 +34,17 @@ const LIST_MAX_BYTES = 500_000
 const requested = new EncodedPath()
 
 /**
- * Returns how many bytes of a list of names are copied into the reply at once. The rest needs a
- * `Listing`, which takes one bit for each znode in the tree, so it only pays off above that size.
+ * Returns how many bytes of a list of names are copied into the reply at once. The remaining names
+ * are streamed through a `Listing`. A `Listing` needs one bit for each znode in the tree, so it
+ * saves memory only for lists that are larger than those bits.
  */
 function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
 /**
- * Whether a value or list is copied into the reply. It is if it is short and the connection has
- * room. Otherwise it is streamed.
+ * Whether a value or list is copied into the reply, which is the case if it is short and the
+ * connection has room for it. Otherwise it is streamed.
  */
 function isCopied(output: Connection['output'], length: number): boolean {
   return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)

@@ -129,7 +129,7 @@ function incremental(
   for (const text of items(request.joining)) {
     const [name = '', value, ...more] = text.split('=').map(part => part.trim())
     if (value === undefined || more.length > 0) return ErrorCode.badArguments
-    // Accept `server.4` as well as the bare id, which the help of zkCli.sh shows.
+    // Accept both `server.4` and the bare id `4`. The help text of zkCli.sh shows the bare id.
     const id = name.slice(name.lastIndexOf('.') + 1)
     if (!/^[+-]?\d+$/.test(id)) return ErrorCode.marshallingError
     // The line of a joining member must include a client address.

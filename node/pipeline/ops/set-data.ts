@@ -37,7 +37,8 @@ function prepare(
   const { changes } = checks
   const { version, znode } = request
   const { view, pathStart, pathLength } = znode
-  // The path of an existing znode needs no syntax check.
+  // Check the path's syntax only if no znode is found, because the path of an existing znode is
+  // always valid.
   const node = pathLength > 0 ? changes.lookupBytes(view, pathStart, pathLength) : undefined
   if (node === undefined) {
     return pathFault(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments

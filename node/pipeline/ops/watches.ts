@@ -161,8 +161,9 @@ function rearm(
       const length = reader.range()
       const path = requested.ofRange(reader.view, reader.rangeStart, length)
       const node = missed === undefined ? NOT_FOUND : tree.find(path)
-      // Only a path that wasn't found can be malformed UTF-8, because the path of an existing znode
-      // is always well-formed and never contains the replacement character.
+      // Repair malformed UTF-8 only if the path wasn't found. A path that was found needs no
+      // repair, because the path of an existing znode is always well-formed and never contains the
+      // replacement character.
       if (node === NOT_FOUND) path.repair()
       if (subtrees !== undefined && !may(subtrees, path.text)) continue
       const event = missed?.(tree, node, since)
@@ -170,8 +171,8 @@ function rearm(
         if (node === NOT_FOUND || connection.mayRead(tree.acl(node)))
           catchUp(connection, event, path)
       } else if (add(database, connection, path, wanted, mode, true) !== ErrorCode.ok) {
-        // Disconnect the client so that it tries another member, because clients ignore errors of
-        // setWatches.
+        // The watch was refused, but clients ignore errors of setWatches and would wait for events
+        // that never come. So disconnect the client, which makes it try another member.
         connection.refuse('this member cannot restore all of its watches')
       }
     }
@@ -186,7 +187,7 @@ function skipPaths(reader: Reader): boolean {
   return count >= 0
 }
 
-/** Catch-up events carry zxid -1. */
+/** The zxid in the events that a client has missed while it was disconnected. */
 const CATCH_UP = -1n
 const frame = new Writer()
 
