@@ -10,8 +10,8 @@ import type { Listed } from './store.ts'
 import { isBeyond, type Target, timeText } from './target.ts'
 
 /**
- * A period of time whose states can all be restored. It consists of full copies, and of the
- * segments that follow the first copy without a gap.
+ * A period in which the state at any moment can be restored. The period is covered by one or more
+ * full copies, and by an unbroken run of segments that starts at the first copy.
  */
 export interface Window {
   readonly timeline: string
@@ -51,8 +51,8 @@ interface Contents extends Described {
 
 export interface Timeline extends Contents, Descent {
   /**
-   * The number of znodes in the timeline's last full copy. This number is fetched only if the user
-   * may have to choose between timelines.
+   * The number of znodes in the timeline's last full copy. It helps the user tell timelines apart,
+   * and is fetched only if the user may have to choose between them.
    */
   readonly znodes?: number | undefined
 }
@@ -64,7 +64,10 @@ export interface Catalog {
   readonly timelines: readonly Timeline[]
   /** The timelines whose first full copy has not been stored completely. */
   readonly unfinished: readonly Timeline[]
-  /** Keys of objects that no archiver wrote. Nothing reads or deletes them. */
+  /**
+   * The keys of objects in the store that weren't written by an archiver. Such objects are never
+   * read or deleted.
+   */
   readonly strays: readonly string[]
 }
 
@@ -129,9 +132,9 @@ interface Growing extends Window {
 type Found = ReadonlyMap<Named, Listed>
 
 /**
- * Returns the latest time that an object covers. A full copy or a mark (the record of an idle
- * period) can't cover anything after its upload, even if a wrong clock has put a later time into
- * its name.
+ * Returns the latest point in time that can be restored with an object. For a full copy or a mark
+ * (the record of an idle period), the result is never later than its upload time. A later time in
+ * its name can only come from a wrong clock.
  */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
@@ -141,10 +144,10 @@ function reachMs(named: Named, found: Found): number {
 }
 
 /**
- * Returns the point in time whose state each copy holds. The time in a copy's name may come from a
- * clock that was behind. So a copy is never dated earlier than a segment or copy that precedes it.
- * Each of those counts with the earlier of two times: the one in its name, and its upload time in
- * the store.
+ * Returns a function that gives the point in time whose state a copy holds. This is usually the
+ * time in the copy's name, but that time may come from a clock that was behind. So a copy is never
+ * dated earlier than any segment or copy before it. For those earlier objects, we use the time in
+ * their name or their upload time, whichever is earlier.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -214,7 +217,8 @@ function contentsOf(
   const folder = `${location}/${ROOT}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
-  // If any object starts after the end of a window, the part in between was lost.
+  // Collect the zxids at which the objects start. If one of them lies after the end of a window,
+  // the transactions in between were lost.
   const starts = [
     ...segments.map(({ after }) => after),
     ...marks.map(mark => mark.zxid),

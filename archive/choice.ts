@@ -97,8 +97,8 @@ export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoic
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  // If timelines on both sides of a gap contain the same time, a clock must have been wrong, and
-  // the user has to choose.
+  // If one timeline ends before another begins, both can contain the requested time only if a clock
+  // was wrong. The user then has to choose the timeline.
   const isAcrossGap =
     target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
   if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {

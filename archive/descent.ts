@@ -19,18 +19,19 @@ export interface Described {
 
 export interface Descent extends Described {
   /**
-   * A number that is higher than the generation of every timeline that was in the archive when this
-   * timeline began.
+   * A number that orders timelines by when they began. A new timeline gets a higher generation than
+   * every timeline that is already in the archive.
    */
   readonly generation: number
   /**
-   * An id that timelines share if they record the same sequence of transactions, with nothing but
-   * gaps between them. Within one history, the same zxid always means the same transaction.
+   * The id of the history that the timeline belongs to. Timelines have the same id if they record
+   * parts of the same sequence of transactions, even if some transactions between them weren't
+   * archived. Within one history, the same zxid always means the same transaction.
    */
   readonly history: string
   /**
-   * The names of the timeline's predecessors, each with its last zxid at the time when this
-   * timeline began.
+   * Maps the name of each predecessor to the last zxid that this predecessor had when this timeline
+   * began.
    */
   readonly follows: ReadonlyMap<string, Zxid>
 }
@@ -44,8 +45,8 @@ export const RESTORED_EPOCH_MIN = 10_000
 const LATE_MARK_MS = 15_000
 
 /**
- * Whether the timeline has an owner record. Older archivers wrote no such record. They recorded
- * only a parent timeline, which could even belong to another ensemble.
+ * Whether the timeline has an owner record. Older archivers wrote none. They recorded only the name
+ * of a parent timeline, and that parent could even belong to another ensemble.
  */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
@@ -68,8 +69,8 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
 }
 
 /**
- * Orders two timelines. Two archivers of one ensemble must agree on which timeline is the last,
- * even while both are writing.
+ * Compares two timelines for sorting. The order must be the same for two archivers of one ensemble,
+ * even while both are writing, so that they agree on which timeline is the last.
  */
 function compare(a: Descent, b: Descent): number {
   return (
@@ -120,8 +121,9 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
 }
 
 /**
- * Whether the parent's ensemble kept serving after this timeline began. This is judged by the
- * parent's marks, because an archiver writes them even when its ensemble is idle.
+ * Whether the ensemble of the second timeline (the parent) kept serving after the first timeline
+ * began. The evidence is the time of the parent's last mark, because an archiver keeps writing
+ * marks even when its ensemble has no transactions.
  */
 function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   if (header?.parent?.timeline !== name) return false

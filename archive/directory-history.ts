@@ -34,8 +34,8 @@ interface Directories {
 interface Loaded {
   readonly database: Database
   /**
-   * The zxid from which the tree is exact. A snapshot is fuzzy: it may contain parts of the
-   * transactions up to this zxid.
+   * A snapshot is fuzzy: it may contain some of the changes of later transactions. The tree is
+   * consistent only once the transaction log has been replayed up to this zxid.
    */
   readonly exactAt: Zxid
   /** The digest of the whole tree at `exactAt`, if the snapshot states it. */
@@ -88,13 +88,13 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Returns the newest state. Fails if the other files show that the last transactions are missing
-   * from the transaction log.
+   * Returns the newest state. Fails if the snapshots or the member's other files show that the
+   * transaction log lacks its last transactions.
    */
   async #newest(scope: Scope): Promise<PastState> {
     const { disk, snapshots, logs } = this.#of
-    // Read the transaction log last. A running member writes its log before its other files, so in
-    // this order the log can't appear to lag behind them.
+    // Read the transaction log after the other files. A running member writes the log first, so if
+    // we read the log first, the other files could be newer, and the log would seem incomplete.
     const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
     const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
     const end = await this.end()
@@ -160,8 +160,8 @@ export class DirectoryHistory implements History {
       if (next === undefined) throw this.#noLog()
       throw outside(target, `${logs} holds transactions from ${timeText(next.timeMs)} on`)
     }
-    // Use no snapshot after `last`. It may hold transactions that the log lacks, and those might be
-    // later than the target.
+    // Don't use a snapshot that is newer than `last`. It may hold transactions that the log lacks,
+    // and those could have happened after the target time.
     if (next !== undefined) {
       return await this.#restore({ kind: 'before', zxid: next.zxid }, scope, last.zxid, target)
     }
@@ -240,8 +240,9 @@ export class DirectoryHistory implements History {
     } catch (error) {
       throw isDamage(error) ? this.#mixed(error.message) : error
     }
-    // If the whole tree is loaded, its digest has already verified every applied transaction, so
-    // only the epoch changes after those are left to check.
+    // If the whole tree is loaded, comparing its digest has already shown that no applied
+    // transaction is missing. Only the epoch changes after the last applied transaction still need
+    // to be checked.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
@@ -250,8 +251,8 @@ export class DirectoryHistory implements History {
 
   /**
    * Checks that no transactions are missing where the epoch changes (see log-seams.ts). To do so,
-   * it replays the log again, keeping only the znodes that are changed by the first transaction
-   * with a digest in each new epoch.
+   * it replays the log again for just a few znodes. In each new epoch, it looks at the first
+   * transaction that has a digest, and keeps the znodes that this transaction changes.
    */
   async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
@@ -309,9 +310,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Returns the error for a snapshot and a log that come from different ensembles. Falling back to
-   * an older snapshot would hide this problem, because a member's first snapshot is empty and so
-   * fits any log.
+   * Returns the error for a snapshot and a transaction log that come from different ensembles. We
+   * fail instead of trying an older snapshot. A member's first snapshot is empty and matches any
+   * log, so that attempt could succeed and hide the mix-up.
    */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`

@@ -1,6 +1,6 @@
 /**
  * Follows a leader over one connection, as an observer without an id
- * (quorum.md "Discovery and synchronisation"). The follower never commits to an epoch and stores
+ * (quorum.md "Discovery and synchronisation"). The follower never accepts an epoch and stores
  * nothing, so it has no effect on elections.
  */
 
@@ -54,8 +54,8 @@ export class HistoryBreak extends Error {
 }
 
 /**
- * A tree received from the leader. It is no longer fuzzy, but shows the exact state after one
- * transaction, and it isn't modified any more.
+ * A tree received from the leader. Unlike the fuzzy snapshot that it was built from, it shows the
+ * exact state after one transaction. It isn't modified any more.
  */
 export interface ReceivedTree {
   readonly database: Database
@@ -66,8 +66,9 @@ export interface ReceivedTree {
 export interface FollowerEvents {
   send(packet: QuorumPacket): void
   /**
-   * Delivers the next transaction after the tip or the tree. Until `upToDate` has been called, the
-   * transaction may still be uncommitted. The callee may keep the bytes.
+   * Delivers the next transaction. The first one follows the end of the timeline, or the tree that
+   * the leader has sent. Until `upToDate` has been called, the transaction may still be
+   * uncommitted. The callee may keep the bytes.
    */
   transaction(zxid: Zxid, entry: Uint8Array): void
   /** Reports that the leader has a quorum, so everything that it has sent is committed. */
@@ -174,9 +175,11 @@ export class ArchiveFollower {
   }
 
   /**
-   * Prepares the check that the leader continues the archived history. Equal zxids don't prove
-   * that. A zkcluster leader sends the identity of its ensemble, and any other leader is asked to
-   * repeat the last archived transaction. Without either proof, the archiver needs a whole tree.
+   * Prepares to check that the leader's history is the one in the archive. Matching zxids aren't
+   * enough, because different histories can use the same zxids. A zkcluster leader proves it by
+   * sending the id of its ensemble. Any other leader is asked to send the last archived transaction
+   * again, so that the two can be compared. If neither is possible, the archiver asks for the whole
+   * tree.
    */
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)

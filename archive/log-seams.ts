@@ -1,9 +1,10 @@
 /**
  * Detects transactions that are missing from a transaction log just before a new epoch. Zxids can't
- * reveal such a gap, because the first zxid of an epoch may follow any zxid. Digests can: a
- * transaction changes the digest of the whole tree by exactly as much as it changes the digests of
- * the znodes that it touches. If the recorded digests differ by another amount, transactions are
- * missing. Only those few znodes need to be loaded for the check.
+ * reveal such a gap, because the first zxid of an epoch may follow any zxid. The tree digests in
+ * the log can reveal it. A transaction changes the digest of the whole tree by exactly as much as
+ * it changes the digests of the znodes that it touches. So if two consecutive digests in the log
+ * differ by any other amount, transactions are missing between them. Only those few znodes need to
+ * be loaded for the check.
  */
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
@@ -21,7 +22,7 @@ export interface Seam {
   /** The znodes that the witness changes. */
   readonly paths: readonly string[]
   /**
-   * By how much the leader's digest has changed from before the epoch change to after the witness,
+   * The leader's digest after the `witness` transaction, minus its digest before the epoch change,
    * as an unsigned 64-bit number.
    */
   readonly difference: bigint
@@ -43,7 +44,10 @@ export function digestOf({ digest }: Txn): bigint | undefined {
   return digest?.version === DIGEST_VERSION ? BigInt.asUintN(64, digest.treeDigest) : undefined
 }
 
-/** Collects the changes of the epoch at which digests can reveal missing transactions. */
+/**
+ * Collects the places in a transaction log where the epoch changes, and where the digests can be
+ * used to check for missing transactions.
+ */
 export class SeamFinder {
   readonly seams: Seam[] = []
   #last: Zxid

@@ -3,8 +3,8 @@ import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'
 /**
- * The folder of the owner records. It is separate from the timelines, so that one request reveals a
- * new owner.
+ * The folder of the owner records. The records are kept apart from the timelines, so that an
+ * archiver can notice a new owner with a single list request.
  */
 export const OWNERS = 'owners/'
 

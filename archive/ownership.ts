@@ -35,15 +35,15 @@ export type TimelineEntry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
   /**
-   * The ensemble may succeed `parent`, if its tree proves that it descends from `parent` or one of
-   * its predecessors.
+   * The new timeline may become the successor of `parent`. The ensemble's tree must first show that
+   * its data comes from `parent`, or from one of the timelines before `parent`.
    */
   | { readonly kind: 'successor'; readonly parent: Timeline }
 
 /**
- * The most elections that are assumed to happen during a gap in the archive. If the epoch has risen
- * by more, the ensemble must have been restored, because a restore derives the epoch from the clock
- * in seconds.
+ * We assume that at most this many leader elections happen while nothing is being archived. If the
+ * epoch has risen by more, the ensemble must have been restored. A restore causes such a jump
+ * because it sets the epoch from the current time in seconds.
  */
 const ELECTIONS_MAX = 100
 /**
@@ -95,8 +95,8 @@ export function ownTimeline(
   known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
-  // Consider only the last timeline of each history. An ensemble that matches only an earlier one
-  // no longer follows that history.
+  // Consider only the last timeline of each history. If the ensemble matches only an earlier
+  // timeline, the history has continued without it, so it must not append to that timeline.
   const open = catalog.timelines.filter(
     each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
   )
@@ -132,7 +132,8 @@ export function entryOf(
 export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
   const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
-  // In a folder, the upload time comes from the archiver's clock, which may have been ahead.
+  // If the upload time lies in the future, use the time of the last transaction instead. When the
+  // store is a folder, upload times come from the archiver's clock, which may have been ahead.
   const aliveMs = uploadedMs > nowMs + CLOCK_SKEW_MS ? transactionMs : uploadedMs
   const restoredMs = epochTimeMs(identity.epoch)
   return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
@@ -155,7 +156,8 @@ export function refusalText(
   owned: Timeline,
   reason: string,
 ): string {
-  // Only the last timeline of a line can be taken over.
+  // Suggest a timeline without a successor in the message, because only such a timeline can be
+  // taken over.
   const heads = headsOf(timelines)
   const head = heads.includes(owned) ? owned : (heads.at(-1) ?? owned)
   return (
@@ -242,8 +244,8 @@ export function mustLeave({ timelines }: Catalog, name: string, claimant: Claima
 export interface Fork {
   readonly message: string
   /**
-   * False if the other timelines were written before owner records existed. Their ensembles may
-   * then have stopped long ago.
+   * False if none of the other timelines has an owner record. They were then written by an older
+   * version, and their ensembles may have stopped long ago.
    */
   readonly isContested: boolean
 }

@@ -37,8 +37,8 @@ export interface HeaderFields {
   /** The ensemble's quorum addresses. */
   readonly members?: string | undefined
   /**
-   * The archiver's upload interval. Another archiver uses it to decide after how long a silence
-   * this archiver must have stopped.
+   * The archiver's upload interval. From it, another archiver works out how long this one must be
+   * silent before it counts as stopped.
    */
   readonly intervalMs?: number | undefined
   /**

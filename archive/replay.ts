@@ -95,7 +95,8 @@ export class Replay {
     }
     this.#scope.apply(database, txn)
     this.timeMs = timeMs
-    // A refused write has no digest and changes nothing, so the digest before it is still valid.
+    // Keep the previous digest for a write that the leader refused. Such a transaction has no
+    // digest of its own, and doesn't change the tree.
     if (txn.body.type !== OpCode.error) this.#expected = txn.digest
     return true
   }

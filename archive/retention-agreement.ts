@@ -51,7 +51,10 @@ export class RetentionAgreement {
   readonly #checkMs: number
   #terms: RetentionTerms | undefined = undefined
   #hasWritten = false
-  /** How long the proposal has stood. An outage of the store does not count. */
+  /**
+   * How long the proposal for a shorter retention has gone without an objection. Time during which
+   * the store was down doesn't count.
+   */
   #waitedMs = 0
   #checkedMs: number | undefined = undefined
 
@@ -86,8 +89,9 @@ export class RetentionAgreement {
   ): RetentionTerms {
     const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
-    // A full store rejects the write of the proposal. The waiting time counts anyway, because
-    // otherwise a user could never free space in a full store by shortening the retention.
+    // Until the proposal has been stored, act as if it had been, so that its waiting time runs. A
+    // full store rejects that write, and a user could otherwise never free space in it by
+    // shortening the retention.
     const proposedMs = this.#hasWritten ? foundMs && Math.max(foundMs, wantedMs) : wantedMs
     const proposedRetentionMs = retentionMs > wantedMs ? proposedMs : undefined
     const passedMs = Math.min(nowMs - (this.#checkedMs ?? nowMs), this.#checkMs)

@@ -37,9 +37,10 @@ type Since = (timeline: Timeline) => number
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * Returns the longest retention that was promised for this timeline, either by its own history or
- * by a succeeding history other than `own`. Each history's promise is read from its last timeline,
- * because only that one records changes of the retention.
+ * Returns the longest retention that any archiver has promised for this timeline. Promises count if
+ * they come from the timeline's own history, or from a later history that succeeds it, except for
+ * the history `own`. Each history's promise is read from its last timeline, because changes of the
+ * retention are recorded only there.
  */
 export function promisedMs(
   { timelines }: Catalog,
@@ -60,7 +61,7 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
 /**
  * Returns a message if the oldest backups of the newest timeline (`head`) are missing although they
  * haven't expired. Pruning always leaves one copy from before the retention window, so if there is
- * none, something else has deleted it.
+ * no such copy, something other than the archiver has deleted it.
  */
 export function lostBeginning(
   head: Timeline,
@@ -140,8 +141,8 @@ function writtenMs({ listed }: Catalog, named: Named): number {
 }
 
 /**
- * Returns `own` and its related timelines, except for predecessors that another history also
- * continues.
+ * Returns the timeline `own`, its predecessors, and the other timelines of its history.
+ * Predecessors from which another history also descends are left out.
  */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)

@@ -22,7 +22,10 @@ export interface Evidence {
    * them.
    */
   readonly hasAllTransactions: boolean
-  /** True if this archiver wrote the end of the parent, so no other ensemble has continued it. */
+  /**
+   * True if this archiver itself wrote the last objects of the parent timeline, which shows that no
+   * other ensemble has continued it.
+   */
   readonly hasSeenEnd: boolean
   /** True if the parent appeared after this archiver had looked for a timeline to continue. */
   readonly isParentNew: boolean
@@ -47,8 +50,9 @@ export function successionOf(evidence: Evidence): Succession {
   const mayBeClone = isAlike && evidence.isElsewhere && !hasSeenEnd
   const isGap = isAlike && !mayBeClone && evidence.hasAllTransactions
   if (descent === 'identity' && isGap) {
-    // If the parent is new, a second archiver of this ensemble has just begun it. Report a
-    // collision, so that the next attempt continues that timeline.
+    // If the parent timeline has only just appeared, a second archiver of this ensemble has begun
+    // it. Report a collision, so that the next attempt continues that timeline instead of starting
+    // another.
     return evidence.isParentNew ? { kind: 'collision' } : { kind: 'follows', isGap }
   }
   if (hasSeenEnd) return { kind: 'follows', isGap }

@@ -17,8 +17,8 @@ export type Target =
       readonly kind: 'zxid' | 'before'
       readonly zxid: Zxid
       /**
-       * The history in which a reader saw the zxid. The same zxid can occur again after a disk was
-       * reverted to an earlier state.
+       * The id of the history in which the zxid was found. The zxid alone can be ambiguous, because
+       * an ensemble uses the same zxids again after its disks were reverted to an earlier state.
        */
       readonly history?: string | undefined
     }

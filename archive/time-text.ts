@@ -54,7 +54,7 @@ const WEEKDAY = '(?:[A-Z]{3},? )?'
 const SECONDS = String.raw`(?::?(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?`
 const CLOCK = String.raw`(?<hour>\d\d|\d(?=:)):?(?<minute>\d\d)${SECONDS}(?: (?<half>[AP]M))?`
 const OFFSET = String.raw`(?<sign>[+-])(?<hours>\d\d|\d(?!\d))(?::?(?<minutes>[0-5]\d))?`
-/** Go and Java write the name of the zone after its offset. */
+/** Accept a zone name after the offset, as Go and Java write it. */
 const ZONE = String.raw`(?:(?:UTC|GMT)?${OFFSET}(?: [A-Z]{3,5})?|(?<zone>[A-Z]{1,4}))(?:\[\S+\])?`
 
 const FORMS: readonly RegExp[] = [

@@ -24,7 +24,8 @@ export function witnessOf({ tree }: Database): Witness | undefined {
   let oldest: Witness | undefined
   for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
     if (id === config || tree.owner(id) !== 0n) continue
-    // No transaction has created the root, but one may have set its value.
+    // The root isn't created by a transaction, so for the root, use the transaction that last set
+    // its data.
     const created = tree.long(id, Field.czxid)
     const at = zxid(created > 0n ? created : tree.long(id, Field.mzxid))
     if (at <= 0n || (oldest !== undefined && oldest.zxid <= at)) continue

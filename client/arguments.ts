@@ -1,7 +1,8 @@
 /**
  * Checks arguments at run time, for callers that don't use TypeScript. Other ZooKeeper libraries
- * take a version or a callback where this client takes an options object. If such a version were
- * silently ignored, a conditional write would succeed when it should fail.
+ * take a version or a callback where this client takes an options object. If this client silently
+ * ignored a version in that position, the write would be executed even when the znode has a
+ * different version.
  */
 import { type Asked, ZkError } from './errors.ts'
 
@@ -41,8 +42,9 @@ export const ABORTABLE: Rules = { signal: SIGNAL }
 export const NO_OPTIONS: Readonly<Record<string, never>> = Object.freeze({})
 
 /**
- * Throws ZkError unless `options` is an object with only the keys of `rules`. `surplus` is the
- * argument after the options, which must be absent.
+ * Throws ZkError if `options` isn't an object, or has a key that `rules` doesn't list. `surplus` is
+ * whatever the caller passed after the options. The function also throws if that argument is
+ * present.
  */
 export function checkOptions(options: object, rules: Rules, asked: Asked, surplus?: unknown): void {
   if (options !== NO_OPTIONS) {
@@ -67,8 +69,9 @@ export function checkArgument(name: string, value: unknown, rule: Rule, asked: A
 
 function faultOf(options: unknown, rules: Rules): string | undefined {
   const expected = (): string => `expected { ${Object.keys(rules).join(', ')} }`
-  // `instanceof` would not work, because test runners have their own copies of the built-in
-  // classes. This check also catches an AbortSignal that was passed in place of the options.
+  // Check for a plain object without `instanceof`, which fails under test runners that have their
+  // own copies of the built-in classes. This check also rejects an AbortSignal that was passed in
+  // place of the options.
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     return `the options are ${shown(options)}; ${expected()}`
   }
@@ -87,8 +90,8 @@ function valueFault(name: string, value: unknown, rule: Rule): string | undefine
 }
 
 /**
- * Describes a value for an error message. Strings are hidden, because one may be a misplaced
- * password.
+ * Describes a value for an error message. The content of a string is never shown, because it could
+ * be a password that was passed in the wrong position.
  */
 function shown(value: unknown): string {
   if (typeof value === 'string') return 'text'

@@ -24,8 +24,8 @@ export interface Request<T> extends Asked {
   /** Called as soon as the answer arrives, before any later message of the server is handled. */
   readonly read: (reader: Reader) => T
   /**
-   * Called instead of `read` if the znode does not exist, for requests to which that is a valid
-   * answer.
+   * Called instead of `read` if the znode does not exist. Set this for requests such as `exists`,
+   * for which a missing znode isn't an error.
    */
   readonly readMissing?: (() => T) | undefined
   /**

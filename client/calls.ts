@@ -1,5 +1,6 @@
 /**
- * The requests of a session in the order of the calls: first the sent ones, then the waiting ones.
+ * Holds the pending requests of a session, in the order in which the application made them.
+ * Requests that were already sent come first, followed by those that are waiting to be sent.
  */
 
 import { messageOf } from '../lib/base/error-message.ts'
@@ -63,7 +64,10 @@ export class Calls {
     return this.#sent.peek()?.sentMs
   }
 
-  /** Returns the sink for the body of the next answer, if its request reads that body in pieces. */
+  /**
+   * Returns the function that receives the body of the next answer piece by piece. Returns
+   * undefined if the request doesn't read its answer that way.
+   */
   stream(xid: number, bodyBytes: number): BodySink | undefined {
     const pending = this.#sent.peek()
     return pending?.xid === xid ? pending.call.stream?.(bodyBytes) : undefined
@@ -141,7 +145,8 @@ export class Calls {
         fail(pending, 'requestTimeout', { mayHaveHappened })
       }
     }
-    // Without a connection, nothing else removes finished requests from the queue.
+    // Remove finished requests from the front of the queue. While the client has no connection, no
+    // other code removes them, so they would pile up.
     while (this.#waiting.peek()?.isOver === true) this.#waiting.shift()
   }
 
@@ -177,7 +182,8 @@ function fault(
   try {
     requests.request(xid, call.type, call.write)
   } catch (error) {
-    // Callers without types can pass invalid values, which must not break other requests.
+    // JavaScript callers can pass values that can't be encoded. Fail only this request, so that the
+    // other requests are unaffected.
     return messageOf(error)
   }
   const { lastBytes } = requests

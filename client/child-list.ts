@@ -20,8 +20,9 @@ export interface Requester {
 const BUCKET_BITS = 4
 const BUCKETS: number = 1 << BUCKET_BITS
 /**
- * The first read keeps the names only if the list is at most this large, because a walk of a
- * subtree opens hundreds of lists at once. For a larger list, the first read only records the size.
+ * The first read of a child list keeps the names only if the list has at most this many bytes. The
+ * limit is small because a walk of a subtree opens hundreds of lists at once. For a larger list,
+ * the first read only records the size, and `readMore` fetches the names.
  */
 const SHORT_BYTES: number = 16 << 10
 /** The size of the count at the start of a reply. */
@@ -137,7 +138,10 @@ function collector(kept: Writer, from: number, to: number): (piece: Uint8Array) 
   }
 }
 
-/** FNV-1a. The last multiplication spreads names that differ only in their last byte. */
+/**
+ * Assigns a name to a bucket by its FNV-1a hash. A final multiplication makes sure that names which
+ * differ only in their last byte are spread over the buckets too.
+ */
 function bucketOf(bytes: Uint8Array, start: number, end: number): number {
   let hash = 0x811c9dc5 | 0
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, 0x01000193)

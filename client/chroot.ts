@@ -21,8 +21,9 @@ export class Chroot {
   full(operation: string, path: string, suffix: string = ''): string {
     const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
-    // For a sequential znode, which is checked with a suffix, the path '/' means a child of the
-    // root whose name is only the number. So the slash must be kept.
+    // A suffix is given only for sequential znodes. For those, the path '/' asks for a child of the
+    // root whose name is just the sequence number. Don't use `add` then, because it would drop the
+    // slash after the chroot.
     return suffix === '' ? this.add(path) : this.prefix + path
   }
 

@@ -59,11 +59,13 @@ export async function below<T>(
     try {
       return await request()
     } catch (error) {
-      // The client's root can be missing only if it is a chroot. The client can't create that
-      // znode, because its parent lies outside the chroot.
+      // Give up if the missing parent is the client's root, which is possible only with a chroot.
+      // The client can't create its chroot znode, because that znode's parent lies outside the
+      // chroot.
       if (!hasCode(error, 'noNode') || parent === '' || parent === '/') throw error
-      // Create from the bottom up, because the client may have no permissions on the existing
-      // ancestors.
+      // Try to create the deepest missing parent first, and go up only if that fails. Starting at
+      // the top could fail, because the client may have no permissions on the ancestors that
+      // already exist.
       const create = (): Promise<unknown> => zk.create(parent, null, parents)
       await unless('nodeExists', below(zk, parentOf(parent), parents, create))
     }
@@ -99,15 +101,16 @@ export async function createProtected(
 }
 
 async function find(zk: Znodes, parent: string, prefix: string): Promise<Created | undefined> {
-  // The current server may lag behind the server that created the znode.
+  // Sync before searching, because the current server may lag behind the one that created the
+  // znode, and would then not list it.
   await zk.sync(parent)
   const names = (await unless('noNode', zk.getChildren(parent)))?.children ?? []
   for (const path of names.filter(n => n.startsWith(prefix)).map(n => childOf(parent, n))) {
     const stat = await zk.exists(path)
     if (stat === undefined) continue
     if (stat.ephemeralOwner === 0n || stat.ephemeralOwner === zk.session?.id) return { path, stat }
-    // The znode belongs to a session that the client has given up, and that the servers will soon
-    // end.
+    // Delete the znode instead of using it. It belongs to a session that the client has given up,
+    // so it would disappear as soon as the servers end that session.
     await unless('noNode', zk.delete(path))
   }
   return undefined

@@ -78,10 +78,10 @@ export class Connection {
   }
 
   /**
-   * When the client gives up on this server. The time counts from when the last answered request
-   * was sent, because the server measures the session timeout from the last request that it
-   * received. A notification or a late answer doesn't prove that new requests still reach the
-   * server.
+   * Returns the time at which the client gives up on this server and tries another. The wait starts
+   * at the moment when the last answered request was sent, because the server measures the session
+   * timeout from the last request that it received. Notifications and late answers don't extend the
+   * wait, since they don't prove that new requests still reach the server.
    */
   giveUpAtMs(timeoutMs: number): number {
     return this.#reachedMs + (timeoutMs * 2) / 3

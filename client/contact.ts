@@ -1,9 +1,9 @@
 /**
  * Tracks the time until which a session certainly exists: one session timeout after the leader last
  * heard of the client. A follower answers a request at once, but reports the session's activity to
- * the leader only with the next ping between the two servers (client.md "Session expiry"). So a
- * request counts as contact with the leader only when the same server has answered another request
- * that was sent much later.
+ * the leader only with the next ping between the two servers (client.md "Session expiry"). So an
+ * answer alone doesn't prove that the leader knows of the request. The client assumes that it does
+ * only once the same server has also answered a request that was sent much later.
  */
 import { Xid } from '../lib/wire/opcodes.ts'
 
@@ -14,13 +14,16 @@ import { Xid } from '../lib/wire/opcodes.ts'
  */
 const REPORT_SHARE = 0.3
 /**
- * The interval between two probes (syncs) of a guarded session, as a fraction of the session
- * timeout.
+ * How often a guarded session (see `ZkClient.guardSession`) sends a sync to confirm that the leader
+ * still knows it. The interval is given as a fraction of the session timeout.
  */
 const PROBE_SHARE = 0.1
 /** How long a guarded session waits for a silent server, as a fraction of the session timeout. */
 const SILENCE_SHARE = 0.3
-/** The minimum interval between two remembered requests, as a fraction of the session timeout. */
+/**
+ * The client remembers only a sample of its answered requests as evidence that the session is
+ * alive. This is the minimum time between two samples, as a fraction of the session timeout.
+ */
 const SAMPLE_SHARE = 0.02
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -29,20 +32,23 @@ const NEVER = Number.POSITIVE_INFINITY
 interface Touch {
   readonly sentMs: number
   /**
-   * Once the server answers another request that was sent at this time or later, the leader must
-   * know of this request.
+   * The time by which the server should have reported this request to the leader. The client takes
+   * the report as made once the server answers a request that was sent at this time or later.
    */
   readonly reportedMs: number
 }
 
 export class Contact {
-  /** The leader heard of the client at this time or later. */
+  /**
+   * The latest time at which the leader is known to have heard from the client. It may also have
+   * heard from the client since then.
+   */
   #confirmedMs = Number.NEGATIVE_INFINITY
   /** The answered requests of this connection that the leader may not know of yet, oldest first. */
   #touches: Touch[] = []
   /**
-   * The xid of the unanswered request that is being tracked, because its answer will be new
-   * evidence of contact. It is 0 if there is no such request.
+   * The client tracks one unanswered request at a time, whose answer will be new evidence that the
+   * session is alive. This is the xid of that request, or 0 if none is being tracked.
    */
   #xid = 0
   #xidMs = 0
@@ -58,9 +64,9 @@ export class Contact {
   #nextProbeMs = 0
 
   /**
-   * Whether only answers from the leader count as contact. A follower that has lost the leader
-   * answers pings and reads until `syncLimit` has passed, which can be longer than the session's
-   * timeout.
+   * Whether only answers from the leader count as contact. Other answers can mislead, because a
+   * follower that has lost its leader keeps answering pings and reads until `syncLimit` has passed,
+   * which can be longer than the session's timeout.
    */
   get isGuarded(): boolean {
     return this.#guards > 0
@@ -80,12 +86,18 @@ export class Contact {
     return this.#confirmedMs + timeoutMs
   }
 
-  /** When the session will be in doubt, or Infinity if the doubt has already been reported. */
+  /**
+   * Returns the time from which the session may have expired, unless the leader confirms it before
+   * then. Returns Infinity if `doubts` has already reported that possibility.
+   */
   doubtMs(timeoutMs: number): number {
     return this.#confirmedMs === this.#doubtedMs ? NEVER : this.certainUntilMs(timeoutMs)
   }
 
-  /** Whether the session has just come into doubt. Returns true only once after each contact. */
+  /**
+   * Returns true if the session may have expired by now, and this hasn't been reported yet. It
+   * returns true again only after the leader has confirmed the session in between.
+   */
   doubts(nowMs: number, timeoutMs: number): boolean {
     if (nowMs < this.doubtMs(timeoutMs)) return false
     this.#doubtedMs = this.#confirmedMs
@@ -93,8 +105,8 @@ export class Contact {
   }
 
   /**
-   * When the client must send another request to keep the session out of doubt. That request is a
-   * sync if the session is guarded, and a ping otherwise.
+   * Returns when the client must send another request in order to stay sure that its session is
+   * alive. That request is a sync if the session is guarded, and a ping otherwise.
    */
   probeAtMs(timeoutMs: number): number {
     if (this.#xid !== 0) return NEVER
@@ -110,7 +122,8 @@ export class Contact {
 
   /**
    * Returns when a guarded session gives up on a silent server. It gives up earlier than an
-   * unguarded session, so that another server can confirm the session before it comes into doubt.
+   * unguarded session, so that another server can confirm the session before the session could have
+   * expired.
    */
   giveUpAtMs(heardMs: number, timeoutMs: number): number {
     if (!this.isGuarded || this.#xid === 0) return NEVER
@@ -123,15 +136,15 @@ export class Contact {
       this.#confirmedMs = sentMs
       return
     }
-    // A guarded session needs more proof, so probe at once. The server may have asked a leader that
-    // has already been replaced and doesn't know it yet.
+    // For a guarded session, being accepted isn't proof enough, so send a sync at once. The server
+    // may have asked a leader that has already been replaced and doesn't know it yet.
     this.#touches.push({ sentMs, reportedMs: nowMs })
     this.#nextProbeMs = nowMs
   }
 
   /**
-   * Resets the state after the session has expired. There is no doubt until the next session
-   * begins.
+   * Resets the state after the session has expired. Until the next session begins, `doubts` returns
+   * false.
    */
   forget(): void {
     this.#confirmedMs = Number.NEGATIVE_INFINITY
@@ -161,8 +174,8 @@ export class Contact {
   answered(xid: number, isOk: boolean, nowMs: number, timeoutMs: number): void {
     if (xid === this.#xid) {
       this.#xid = 0
-      // An error is no proof of contact, because a follower refuses some writes without asking the
-      // leader.
+      // For a guarded session, don't count an error reply as contact with the leader, because a
+      // follower refuses some writes without asking the leader.
       if (isOk || !this.isGuarded) this.#heard(this.#xidMs, nowMs, timeoutMs)
     } else if (xid === Xid.ping && this.#openPings > 0 && --this.#openPings === 0) {
       if (!this.isGuarded) this.#heard(this.#pingMs, nowMs, timeoutMs)

@@ -115,6 +115,7 @@ function causeOf(code: ZkErrorCode, { operation, path }: Asked): string | undefi
   }
   if (code !== 'noNode' || operation !== 'create' || path === undefined) return undefined
   const parent = parentOf(path)
-  // The root of an ensemble always exists, but the root of a client may be a chroot.
+  // A create directly below the root can fail with a missing parent too, if the client's root is a
+  // chroot that doesn't exist.
   return `${parent === '' ? 'the chroot of this client' : `the parent ${parent}`} does not exist`
 }

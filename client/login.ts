@@ -111,8 +111,10 @@ export class Login {
   }
 
   /**
-   * Continues a Kerberos login. If there is no ticket, a new client throws ZkError. A client that
-   * has logged in before throws LoginInterrupted, so that its session survives a KDC that is down.
+   * Continues a Kerberos login. If no ticket could be obtained, the error depends on whether this
+   * client has logged in before. If it hasn't, this method throws ZkError. If it has, the method
+   * throws LoginInterrupted, so that the client retries and its session survives an outage of the
+   * KDC.
    */
   ticketCame(opening: Opening | string, requests: RequestFrames): void {
     if (typeof opening === 'string') {
@@ -125,8 +127,9 @@ export class Login {
 
   /**
    * Handles the answer to a token. Returns whether the exchange is complete. Throws ZkError when
-   * the server refuses the user, or cannot prove its own identity. Throws LoginInterrupted when the
-   * only problem may be that the ticket is older than the server's key.
+   * the server refuses the user, or cannot prove its own identity. Throws LoginInterrupted if the
+   * server may have refused the ticket only because its key has changed since the ticket was
+   * issued, so that a new ticket could work.
    */
   saslAnswered(err: number, reader: Reader, requests: RequestFrames): boolean {
     try {
@@ -194,7 +197,10 @@ export class Login {
     return first
   }
 
-  /** Fails callers that have waited too long. Their credentials are kept and sent again. */
+  /**
+   * Fails the `addAuth` calls that have waited too long for an answer. The credentials of those
+   * calls are still kept, and are sent again on the next connection.
+   */
   expire(nowMs: number): void {
     this.#failWhere(
       ({ waiting }) => waiting !== undefined && waiting.deadlineMs <= nowMs,

@@ -137,8 +137,8 @@ function unexpected(result: MultiResult): never {
 }
 
 /**
- * Converts the operations to the records of one request. Throws ZkError unless all are of this
- * kind.
+ * Converts the operations to the records of one request. Throws ZkError if any operation doesn't
+ * match the parameter `kind`, such as a read among the writes of a `multi`.
  */
 export function recordsOf(
   ops: readonly Op<unknown>[],
@@ -173,7 +173,8 @@ export function resultsOf<const T extends readonly Op<unknown>[]>(
 
 /**
  * Apache before 3.7 answers a create in a multi without a stat, so `statOf` reads it afterwards. If
- * that read fails, the result has `NO_STAT`, because the multi itself has succeeded.
+ * that read fails, the result gets the placeholder `NO_STAT`. Throwing would be wrong, because the
+ * multi itself has succeeded.
  */
 export async function withStats(
   results: readonly MultiResult[],

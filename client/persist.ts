@@ -96,7 +96,8 @@ export async function persist<T>(
 }
 
 /**
- * Like `persist`, but also retries while a quota is full. Recipes use it to restore their state.
+ * Like `persist`, but also retries while a quota is full. Recipes use it for the requests that
+ * create or update their znodes again, for example when a candidate rejoins an election.
  */
 export async function restore<T>(
   zk: RetryClient,

@@ -100,7 +100,8 @@ async function askWatched<T>(
     return await ask(driver, request, signal)
   } finally {
     done()
-    // The server sets the watch even if the client does not wait for the answer.
+    // The server sets the watch even if the caller has aborted the request, so remove the watch
+    // again unless another watcher needs it.
     if (signal?.aborted === true) void tidy(driver, full)
   }
 }

@@ -50,9 +50,10 @@ export class ServerWatches {
   }
 
   /**
-   * Returns the types of watches that can be removed from the server, given that the client still
-   * needs the kinds in `used`. Servers before 3.9 know only the types `children`, `data` and `any`,
-   * and each of these also removes persistent watches.
+   * Returns the types of watches that can be removed from the server without affecting the kinds in
+   * `used`, which the client still needs. This takes care, because servers before 3.9 can remove
+   * only the types `children`, `data` and `any`, and removing any of these also removes persistent
+   * watches.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']
@@ -61,8 +62,8 @@ export class ServerWatches {
       if (!usesData) return ['data']
       return used.has('child') ? [] : ['children']
     }
-    // Older servers can't remove a recursive watch alone, so it stays as long as any other watch at
-    // its path.
+    // Older servers can't remove only the recursive watch at a path. So that watch stays on the
+    // server for as long as any other watch at the path is needed.
     const isNeeded = used.has('persistent') || used.has('child') || !this.has('recursive', path)
     return this.has('persistent', path) && !isNeeded ? ['persistent'] : []
   }

@@ -101,8 +101,9 @@ const WATCHES_REFUSED: readonly number[] = [ErrorCode.quotaExceeded, ErrorCode.t
 const NEVER = Number.POSITIVE_INFINITY
 
 /**
- * A sync that proves contact with the leader. It is marked as a write so that it isn't repeated,
- * because the next connection sends its own probe.
+ * The sync request that a guarded session sends to confirm that the leader still knows it. The
+ * request is marked as a write, because writes aren't sent again after a reconnect. Resending is
+ * unnecessary, since the next connection sends its own sync.
  */
 const PROBE: Call = {
   operation: 'sync',
@@ -377,8 +378,9 @@ export class Session {
   close(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#phase === 'over' || this.#closeByMs !== NEVER) return
-    // When taking over another client's session, don't close it before a server has accepted this
-    // client.
+    // Close only the client if there is no session to close. The same applies if this client was to
+    // take over another client's session, but no server has accepted it yet: that session must stay
+    // open.
     if (this.#session === undefined || this.#session === this.#options.session) {
       this.#finish('closed', 'closing')
       return
@@ -463,8 +465,9 @@ export class Session {
     }
     this.#attempts.accepted()
     if (this.#isTemporarySession && readOnly !== true) {
-      // This server has a quorum, so it can resume the real session. The session that it has just
-      // created is closed.
+      // The client asked for a temporary read-only session, but this server has a quorum and could
+      // resume the real session. So close the session that the server has just created, and
+      // reconnect.
       this.#ask(1, OpCode.closeSession)
       this.#push()
       this.#drop('another session is not needed')
@@ -514,8 +517,9 @@ export class Session {
     } else if (xid === Xid.ping) {
       this.#connection.pingAnswered()
     } else if (xid === Xid.notification) {
-      // Don't update `lastZxid`: other events of the same change may still be missing, and the next
-      // server reports only changes after that zxid.
+      // Don't update `lastZxid` from an event. One change can cause several events, and the
+      // connection may break before all have arrived. The next server reports only changes after
+      // `lastZxid`, so it would never send the remaining events.
       this.#lastEventZxid = maxOf(this.#lastEventZxid, zxid)
       const type = reader.int()
       reader.int()

@@ -55,8 +55,9 @@ export type StrategyName =
   | 'observers-first'
 
 /**
- * Rendezvous hashing: each client has its own order, and a server that joins or leaves does not
- * change the order of the others. So as few clients as possible have to move.
+ * Orders the servers by rendezvous hashing. Each client gets its own order, and adding or removing
+ * a server doesn't change the order of the other servers. So when the ensemble changes, as few
+ * clients as possible have to move.
  */
 const random: Choose = (servers, { seed }) => {
   const ranked = servers.map(server => ({ server, rank: rankOf(server.name, seed) }))
@@ -64,9 +65,10 @@ const random: Choose = (servers, { seed }) => {
 }
 
 /**
- * Treats `turn` as a mixed-radix number, whose digits choose the first server, then the second
- * among the rest, and so on. So the clients of a failed server are also spread evenly over the
- * others.
+ * Uses `turn` to choose the whole order of the servers, and not only the first one. It treats
+ * `turn` as a mixed-radix number, whose first digit chooses the first server, whose next digit
+ * chooses among the rest, and so on. That way, the clients of a failed server are also spread
+ * evenly over the others.
  */
 const roundRobin: Choose = (servers, { turn }) => {
   const left = [...servers]

@@ -32,8 +32,9 @@ const BATCH_CHARACTERS = 200_000
 /** The memory budget for the names of all open child lists. */
 const NAMES_BYTES: number = 4 << 20
 /**
- * The longest path that is stored whole. Longer ones are rebuilt on demand, because the paths of a
- * deep chain could together exhaust a member's memory.
+ * The walk stores a znode's full path only up to this length. For a longer path it stores only the
+ * last name, and rebuilds the path when needed. Otherwise the paths of deeply nested znodes could
+ * together exhaust a member's memory.
  */
 const KEPT_PATH_LENGTH = 256
 

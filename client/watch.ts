@@ -74,7 +74,8 @@ export class Watch implements AsyncIterable<WatchEvent> {
   }
 
   async return(): Promise<IteratorResult<WatchEvent, undefined>> {
-    // Leaving a loop does not wait for the server.
+    // Close the watch in the background, so that leaving a `for await` loop doesn't have to wait
+    // for the server.
     void this.close()
     return DONE
   }

@@ -85,8 +85,8 @@ export class Watches {
   }
   readonly #expected = new Map<string, Expectation>()
   /**
-   * Paths at which a watch on the server may become unnecessary with the next answer or event. Each
-   * path maps to the function that checks it again.
+   * The paths at which a watch on the server can't be removed yet, but may no longer be needed
+   * after the next answer or event. Each path maps to a function that repeats the check.
    */
   readonly #untidy = new Map<string, () => void>()
   /**
@@ -151,8 +151,8 @@ export class Watches {
   }
 
   /**
-   * Returns the types of watches at this path that can be removed from the server. Calls `again`
-   * later if more watches may have become removable.
+   * Returns the types of watches at this path that can be removed from the server. If a later
+   * answer or event may allow more watches to be removed, `again` is called at that point.
    */
   unneeded(path: string, again: () => void): readonly WatchType[] {
     const used = new Set([...ONCE, ...PERSISTENT_KINDS].filter(kind => this.has(kind, path)))

@@ -75,9 +75,9 @@ export class Watching {
 
   /**
    * Sets the recursive watch of a path again after a persistent watch was added there. Before 3.9,
-   * the persistent watch replaces the recursive one on the server. The recursive watch must be the
-   * one that stays, because the client can infer the events of both kinds from it. Events that
-   * occur between the two requests are lost.
+   * the persistent watch replaces the recursive one on the server. If only one of them can stay, it
+   * must be the recursive watch, because the client can derive the persistent watch's events from
+   * it. Events that occur between the two requests are lost.
    */
   async #keepRecursive(path: string): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: WatcherType.persistentRecursive }
@@ -129,7 +129,8 @@ export class Watching {
   once(path: string): Watch {
     const full = this.#chroot.full('follow', path)
     const watch = this.#watch(async () => {
-      // Leaving a loop does not wait for the server.
+      // Remove the watch from the server in the background, so that leaving a `for await` loop
+      // doesn't have to wait for the answer.
       if (this.#removeWatchers(full, 'data', watch.notify).length > 0) void tidy(this.#driver, full)
     })
     return watch

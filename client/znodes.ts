@@ -75,7 +75,8 @@ export class ZnodeData {
    * isn't valid JSON.
    */
   json(): unknown {
-    // Editors on Windows begin a file with a byte order mark.
+    // Remove a byte order mark, which editors on Windows put at the start of a file, and which
+    // `JSON.parse` rejects.
     const text = this.text.replace(/^\uFEFF/, '')
     return text === '' ? undefined : JSON.parse(text)
   }
@@ -114,8 +115,8 @@ export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
 }
 
 /**
- * Checks an ACL, and throws ZkError if it is malformed. Otherwise permissions such as 'rw' would be
- * sent as 0.
+ * Checks an ACL, and throws ZkError if it is malformed. Without this check, permissions given as a
+ * string such as 'rw' would be sent as 0, which grants nothing.
  */
 export function aclOf(acl: readonly AclEntry[], asked: Asked): readonly AclEntry[] {
   const isEntry = (entry: AclEntry | undefined): boolean => Number.isInteger(Number(entry?.perms))

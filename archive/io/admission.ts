@@ -36,7 +36,10 @@ export interface Candidate extends EnsembleIdentity {
   /** The name of the new timeline. */
   readonly name: string
   readonly tree: ReceivedTree
-  /** The timeline that the leader has contradicted by having different transactions at its end. */
+  /**
+   * The name of a timeline that can't be continued, because the leader's transactions differ from
+   * those at the end of that timeline.
+   */
   readonly contradicts: string | undefined
   /** True if the archive had no timeline of this ensemble when the archiver asked for the tree. */
   readonly foundNone: boolean
@@ -46,7 +49,8 @@ export interface Candidate extends EnsembleIdentity {
 
 export interface NotAdmitted {
   /**
-   * Why the ensemble was refused. Undefined if another archiver merely began at the same moment.
+   * Why the ensemble was refused. It is undefined if the only obstacle was that another archiver
+   * began a timeline at the same moment.
    */
   readonly refusal: string | undefined
   /**
@@ -71,9 +75,9 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /**
- * The longest time for which this archiver waits to see whether another archiver still writes. If
- * the other's interval needs a longer silence, the time of its last write must show that it was
- * already silent for the rest.
+ * The longest time that this archiver waits to see whether another archiver is still writing. An
+ * archiver with a long upload interval must be silent for longer than this to count as stopped. In
+ * that case, its last write must be old enough to make up the difference.
  */
 const WATCHED_MAX_MS = 20_000
 /**
@@ -106,7 +110,8 @@ export async function admit(
 
 /**
  * Finds the last timeline that the candidate's ensemble wrote. An Apache ZooKeeper ensemble has no
- * ensemble id, so the oldest znode of its tree must be found in the timeline instead.
+ * ensemble id to compare. For such an ensemble, we look for the timeline that contains the oldest
+ * znode of its tree.
  */
 async function lastWrittenBy(
   store: Store,
@@ -143,8 +148,9 @@ async function admitAfter(
       return COLLISION
     case 'follows-if-silent':
       if (await areSilent(options, catalog, [parent])) break
-      // Refuse a possible clone permanently. If it kept asking, it would be admitted as soon as the
-      // other archiver restarts and is silent for a moment.
+      // If the ensemble may be a clone of the one that owns the archive, refuse it permanently. If
+      // it kept asking, it would be admitted as soon as the original's archiver is silent for a
+      // moment, for example during a restart.
       return refused('whose archiver still writes', succession.mayBeClone)
     case 'follows':
       break
@@ -234,10 +240,10 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
 }
 
 /**
- * Whether the timelines in `line` hold data that the candidate lacks. This is asked if the
- * candidate has no witness, that is, no persistent znode that shows where its tree comes from. Such
- * a candidate may still have been restored from a tree that had been emptied. Its root then shows
- * the deletions that emptied that tree.
+ * Whether the timelines in `line` hold data that the candidate lacks. This check is for a candidate
+ * whose tree has no persistent znode by which its origin could be traced. Such a tree isn't
+ * necessarily new: it may have been restored from a backup in which all znodes had been deleted. In
+ * that case, the stat of its root still counts those deletions.
  */
 async function lacksData(
   store: Store,
@@ -263,8 +269,8 @@ async function lacksData(
 /**
  * Writes the owner record for a new timeline. Returns false if another owner record has appeared
  * since `catalog` was read. Each archiver writes its record before it lists the others, so if two
- * claim the archive at once, at least one sees the other's record. This needs no conditional write,
- * whose condition some stores would ignore.
+ * claim the archive at once, at least one sees the other's record. We don't use a conditional write
+ * for this, because some stores ignore the condition.
  */
 export async function claim(
   store: Store,

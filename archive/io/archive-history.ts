@@ -39,8 +39,9 @@ const FETCHED_AHEAD = 16
 const FETCHED_AHEAD_BYTES: number = 16 << 20
 
 /**
- * Yields the segments in order, and prefetches the next ones. An error is thrown only when its
- * segment is reached, because damage beyond the target doesn't matter.
+ * Yields the segments in order, and prefetches the next ones. If fetching a segment fails, the
+ * error is thrown only when the caller gets to that segment. A damaged segment after the target of
+ * the restore therefore causes no failure.
  */
 async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerator<ReadSegment> {
   const later = <T>(work: Promise<T>): Promise<T> => {
@@ -58,7 +59,8 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
     ahead = Math.min(FETCHED_AHEAD, Math.ceil(FETCHED_AHEAD_BYTES / (packed.length + 1)))
     return await unpackSegment(store, all[index]!, packed)
   }
-  // zlib unpacks the next segment on its own thread while this one is applied.
+  // Start decompressing each segment early, so that zlib works on its own thread while the caller
+  // applies the previous segment.
   let next = all.length === 0 ? undefined : unpack(0)
   for (let index = 1; next !== undefined; index++) {
     const segment = await next
@@ -132,12 +134,17 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
   throw damaged(fullObjectName(store, keyOf(next)), what)
 }
 
-/** How far the time may go back between transactions, because the clocks of two leaders differ. */
+/**
+ * A transaction's time may be this much earlier than that of the transaction before it without
+ * causing an error. Small steps back are normal, because the clocks of two leaders differ.
+ */
 const STEP_BACK_TOLERATED_MS = 5000
 
 /**
- * Detects that the replay has stopped at a transaction whose time is far ahead of later ones.
- * Because of such a wrong time, every replay would stop long before the requested moment.
+ * Throws if the replay has stopped at a transaction whose timestamp is far ahead of the
+ * transactions after it, which means that the leader's clock was wrong. A restore to a time stops
+ * at the first transaction with a later timestamp, so it would silently end long before the
+ * requested moment.
  */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
@@ -195,8 +202,8 @@ export class ArchiveHistory implements History {
       } catch (error) {
         if (!isDamage(error)) throw error
         first ??= error
-        // An older chain uses the same segments, so falling back to it helps only if the damage is
-        // in the full copy.
+        // Fall back to an older full copy only if the damaged object belongs to this full copy. A
+        // damaged segment would be needed for a restore from the older copy too.
         const { object } = error
         if (![chain.copy, snapshotOfCopy(chain.copy)].some(each => object?.endsWith(keyOf(each))))
           break

@@ -98,8 +98,8 @@ export class Archiver {
   #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
     const sinceMs = Date.now() - this.#options.retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
-    // While the store can't be checked, this list of copies may be outdated, so promise nothing
-    // before the start of the retention window.
+    // While the store can't be checked, the list of copies may be outdated, and the oldest ones may
+    // be gone. So don't report any time before the start of the retention window as restorable.
     return failure?.reason === 'StoreFails' ? Math.max(fromMs, sinceMs) : fromMs
   }
 

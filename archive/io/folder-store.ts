@@ -26,8 +26,9 @@ export class FolderStore implements Store {
       for (let attempt = 1; ; attempt++) {
         const found = await this.#listOnce(prefix, after)
         const objects = found.filter(each => each !== undefined)
-        // List again if a file has vanished. The file may be a mark that was just replaced by a
-        // newer one, which this listing has missed.
+        // List the folder again if a file was deleted during the listing. That file may be a mark
+        // (the record of an idle period) that was just replaced by a newer one, and the listing
+        // would then contain neither.
         if (objects.length === found.length || attempt === LISTINGS_MAX) return objects
       }
     })

@@ -17,7 +17,7 @@ import { ChainCheck, chainObjects, listedFault } from './chain-check.ts'
 import { ownersVersion } from './read-catalog.ts'
 
 export interface HealthFindings {
-  /** The times of the full copies that come after all known damage. */
+  /** The times of the full copies that are newer than every object known to be damaged. */
   readonly soundMs: readonly number[]
   readonly newest: Copy
   /** When the newest chain was last verified by a test restore. */
@@ -46,7 +46,10 @@ export class Health {
   /** Keys of copies whose chains could not be restored. */
   readonly #damaged = new Set<string>()
   #owners = ''
-  /** Key of the last segment before the newest chain. */
+  /**
+   * The key of the last segment before the newest full copy. The quick check lists only the
+   * segments after this key.
+   */
   #listAfter: string | undefined = undefined
 
   constructor({ store, log }: { readonly store: Store; readonly log: Log }, timeline: string) {

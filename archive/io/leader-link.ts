@@ -23,7 +23,10 @@ export interface EnsembleAccess {
 export interface LeaderLinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
   upToDate(link: Link, tree: ReceivedTree | undefined): void
-  /** Called after everything received so far from a leader with a quorum has been delivered. */
+  /**
+   * Called once all messages received so far have been delivered, provided that the leader has a
+   * quorum.
+   */
   heard(link: Link): void
 }
 

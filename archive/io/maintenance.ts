@@ -70,8 +70,8 @@ interface TimelineState {
 const POLL_MS = 250
 const REQUESTS_MAX = 100
 /**
- * Limits how often the whole archive is listed: on average, listing may take this many requests per
- * check interval.
+ * Limits how often the whole archive is listed. A listing of a large archive takes many requests,
+ * so listings are spaced out until they average this many requests per check interval.
  */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
@@ -83,7 +83,8 @@ export class Maintenance {
   readonly #retention: RetentionAgreement
   readonly #requests = new Map<string, CopyStatus | null>()
   /**
-   * Delays retries of a full copy, because each attempt may make the leader send its whole tree.
+   * Delays the retries of a failed full copy. Each attempt can be expensive, because the leader may
+   * have to send its whole tree.
    */
   readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
   readonly #checkBackoff: Backoff
@@ -233,8 +234,8 @@ export class Maintenance {
       await health.examine(catalog, confirmed)
       state.copiedMs ??= health.findings?.newest.timeMs
     } finally {
-      // Prune even after a failure, because a full store accepts nothing until expired objects are
-      // deleted.
+      // Delete expired objects even if the check has failed. The cause may be that the store is
+      // full, and it then accepts no writes until space is freed.
       if (own) await this.#pruner.run(catalog, own, { ...terms, history: own.history })
     }
   }

@@ -141,8 +141,8 @@ function serverLines(zooCfg: string): string {
 
 /**
  * Parses a member's zoo.cfg. Parsing needs a `myid`, which the archiver doesn't have, so it
- * pretends to be one of the members. It tries each id, because the client port in the file may
- * match only one of the `server.N` lines.
+ * pretends to be one of the members. It tries each member's id in turn, because parsing fails if
+ * the file's client port contradicts that member's `server.N` line.
  */
 function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
   const readAs = (id: string | undefined): Config => {

@@ -91,8 +91,9 @@ export function packSegment(
 }
 
 /**
- * Whether a segment can follow the transaction `before`. All encodings of that transaction are
- * accepted, because two archivers of one timeline may have received it in different ones.
+ * Whether the transaction `before` is the one that the segment says it follows. Any encoding of
+ * that transaction is accepted, because two archivers of one timeline may have received it encoded
+ * differently.
  */
 export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields

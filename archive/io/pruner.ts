@@ -21,8 +21,8 @@ export interface PrunerOptions {
 }
 
 /**
- * The retention of the archiver's own ensemble. Timelines of other histories keep their own
- * retention if that is longer.
+ * The retention period that this archiver applies, and the id of its ensemble's history. If a
+ * timeline of another history was promised a longer retention, that longer one applies to it.
  */
 interface OwnWindow {
   readonly history: string | undefined
@@ -83,8 +83,9 @@ export class Pruner {
   }
 
   /**
-   * Returns when the retention window begins. It uses whichever of three clocks shows the earliest
-   * time: the archiver's, the store's or the leader's.
+   * Returns when the retention window begins. The current time is taken from the archiver's, the
+   * store's or the leader's clock, whichever is earliest. A single clock that is ahead therefore
+   * can't make backups expire early.
    */
   #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock

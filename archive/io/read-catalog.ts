@@ -35,8 +35,8 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     })
     return listed
   }
-  // Read the owner records before listing the timelines. The listing then includes the first copy
-  // of every timeline whose record is no longer `pending`.
+  // Read the owner records before listing the timelines. A record stops being `pending` only after
+  // its timeline's first copy is stored, so in this order the listing is sure to include that copy.
   const catalog = catalogOf(
     store.location,
     [...(await read(OWNERS)), ...(await read(ROOT))],

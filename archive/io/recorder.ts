@@ -78,8 +78,8 @@ export interface RecorderReport {
  */
 const LAST_READS_MS = 200
 /**
- * An archiver that was refused asks for admission again after this many check intervals, even if no
- * owner record has changed.
+ * An archiver that wasn't allowed to write to the archive tries again after this many check
+ * intervals, even if no owner record has changed.
  */
 const REFUSED_CHECKS = 60
 
@@ -88,16 +88,17 @@ export class Recorder {
   readonly #options: RecorderOptions
   readonly #outbox: Outbox
   /**
-   * The server ids are reused, because Apache's leader keeps metrics for every id that it has ever
-   * seen.
+   * The ids with which the archiver connects to the leader. They are reused for every connection,
+   * because Apache's leader keeps metrics for each id that it has ever seen, and new ids would make
+   * those grow without limit.
    */
   readonly #serverIds = { transactions: newServerId(), copies: newServerId() }
   /** Delays retries after a refusal, because each attempt makes the leader send its whole tree. */
   readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
   #writer: TimelineWriter | undefined = undefined
   /**
-   * The last writer whose timeline is known to belong to this ensemble, because a leader has
-   * continued the timeline or because it was admitted as a new one.
+   * The most recent writer whose timeline is known to belong to this ensemble. That is known once a
+   * leader has continued the timeline, or once the timeline has been admitted as a new one.
    */
   #proven: TimelineWriter | undefined = undefined
   /** The current link, once it has caught up with the leader. */
@@ -136,7 +137,10 @@ export class Recorder {
     return this.#link !== undefined && this.#outbox.failure === undefined
   }
 
-  /** The placement of a new timeline that can't begin because writes to the store fail. */
+  /**
+   * If a new timeline can't begin because writes to the store are failing, this says how it relates
+   * to the existing timelines. Otherwise it is undefined.
+   */
   get blocked(): TimelinePlacement | undefined {
     return this.#outbox.failure === undefined ? undefined : this.#succession
   }
@@ -152,11 +156,12 @@ export class Recorder {
     const alarm = setInterval(() => this.#tick(), this.#options.intervalMs)
     const stopped = new Promise(resolve => signal.addEventListener('abort', resolve))
     const drained = (): Promise<unknown> => Promise.race([this.#outbox.drained(), stopped])
-    // Back off after a link that failed before it had caught up, because the leader may have sent a
-    // whole tree.
+    // If a link fails before it has caught up with the leader, wait before the next attempt. Each
+    // attempt may make the leader send its whole tree, which is expensive.
     const backoff = new Backoff(100, 60_000)
     while (!signal.aborted) {
-      // Wait for the store first, so that there is never more than one tree in memory.
+      // Before connecting again, wait until the pending uploads have finished. They may include a
+      // tree, and the new link could bring a second one, which would double the memory use.
       if (this.#isFull || this.#writer?.stored === undefined) await drained()
       if (this.#writer === undefined) {
         this.#outbox.add(0, () => this.#resume())
@@ -320,8 +325,9 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
-      // Give a new history a unique name. Otherwise an ensemble and its clone would get the same
-      // history, because they may have the same parent and the same ensemble id.
+      // If the timeline starts a new history, use the timeline's unique name as the history's id.
+      // An id derived from the parent and the ensemble id could be the same for an ensemble and its
+      // clone.
       history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
@@ -362,8 +368,8 @@ export class Recorder {
   #tick(): void {
     const writer = this.#writer
     const heard = this.#heard
-    // Seal no segment while the outbox is busy. A slow store then gets fewer and larger segments,
-    // so that it can catch up.
+    // Don't close the current segment while earlier uploads are still pending. If the store is
+    // slow, segments then become larger and fewer, which lets the uploads catch up.
     if (this.#link === undefined || !writer || !heard || !this.#outbox.isEmpty) return
     if (writer.seal()) this.#idleTicks = 0
     else if (this.#idleTicks++ % 2 === 0) writer.mark(heard.wallMs)
@@ -374,8 +380,8 @@ export class Recorder {
 
   /**
    * Fetches the leader's tree for a full copy, over a second link so that transactions keep
-   * arriving. Resolves once the stored timeline has caught up with that tree. Rejects if the leader
-   * changes or the store fails meanwhile.
+   * arriving. Resolves once all transactions up to that tree's zxid have been uploaded. Rejects if
+   * the leader changes or the store fails meanwhile.
    */
   async takeTree(writer: TimelineWriter): Promise<ReceivedTree> {
     const link = this.#link

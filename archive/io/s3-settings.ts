@@ -26,7 +26,7 @@ export function configOf(env: Environment): S3ClientConfig {
   // Also trust the public CAs, because credentials may come from a public STS while the store has a
   // private CA.
   const publicCas = keys || env['AWS_ACCESS_KEY_ID'] ? [] : rootCertificates
-  // The timeout ends a connection to a proxy that never answers.
+  // Without the timeout, a connection to a proxy that never answers would stay open forever.
   const agent = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }
   return {
     ...(endpoint ? { endpoint, forcePathStyle: env['ZK_S3_VIRTUAL_HOSTS'] !== 'true' } : {}),

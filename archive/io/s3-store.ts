@@ -71,7 +71,8 @@ export class S3Store implements Store {
   async *read(key: string): AsyncGenerator<Uint8Array> {
     const { Body } = await this.#call(key, this.#client.send(new GetObjectCommand(this.#at(key))))
     const body = Body as IncomingMessage
-    // The SDK's timeouts only cover the time until the headers arrive.
+    // Set our own timeout for the body, because the SDK's timeouts end when the headers have
+    // arrived.
     body.setTimeout?.(SILENT_MS, () => body.destroy(new Error('the store has stopped sending')))
     try {
       yield* body
@@ -119,8 +120,8 @@ export class S3Store implements Store {
   }
 
   /**
-   * Deletes one object per request, because stores disagree about the checksum that a bulk delete
-   * needs.
+   * Deletes one object. We don't use bulk deletes, because different stores require different
+   * checksums on such a request.
    */
   async remove(key: string): Promise<void> {
     await this.#client.send(new DeleteObjectCommand(this.#at(key))).catch((error: Error) => {

@@ -53,7 +53,10 @@ export class TimelineWriter {
   #stored: Stored | undefined
   #tip: Tip
   #log: SegmentLog
-  /** Segments that are held back because their leader doesn't have a quorum yet. */
+  /**
+   * Segments that aren't uploaded yet, because the leader that sent them has no quorum yet, so
+   * their transactions may be uncommitted.
+   */
   #held: Sealed[] = []
   #isCommitted = false
   #isAbandoned = false
@@ -67,7 +70,10 @@ export class TimelineWriter {
     this.#log = new SegmentLog(tip.zxid)
   }
 
-  /** Begins a new timeline with this tree. Nothing is written unless `admit` gives a header. */
+  /**
+   * Begins a new timeline whose first full copy is this tree. `admit` decides whether the timeline
+   * may begin, and returns its header if so. If it returns undefined, nothing is written.
+   */
   static begin(
     place: Place,
     name: string,
@@ -199,7 +205,8 @@ export class TimelineWriter {
     if (fields === undefined) return
     const { store } = this.#place
     const header = { kind: 'header', timeline: this.name } as const
-    // Some stores answer 403 instead of 404 for a missing object, so only a listed one is read.
+    // Read the header only if the listing contains it. Some stores answer 403 instead of 404 for a
+    // missing object, which would look like a failure of the store.
     const found = listed.has(keyOf(header)) && (await readHeader(store, header).catch(unlessDamage))
     if (!found) await writeHeader(store, header, fields)
     await writeHeader(store, { kind: 'owner', timeline: this.name }, fields)

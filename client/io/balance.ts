@@ -14,8 +14,8 @@ import type { SocketTransport } from './transport.ts'
 /** How often a client in read-only mode looks for a server that has a quorum. */
 const READ_ONLY_MS = 1000
 /**
- * The largest factor by which the interval between checks grows. It grows while the preferred
- * server reports that it is serving, but refuses the client.
+ * The interval between checks grows while the preferred server claims to be serving but keeps
+ * refusing the client. This is the largest factor by which it grows.
  */
 const BACK_OFF_MAX = 32
 
@@ -112,7 +112,8 @@ export async function followConfig(
       if (servers.length > 0) onServers(servers)
     }
   } catch {
-    // The client was closed, or may not read the configuration. The given servers stay in use.
+    // The client was closed, or isn't allowed to read the configuration. Stop following the
+    // configuration, and keep using the servers that are already known.
   }
 }
 

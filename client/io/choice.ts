@@ -6,8 +6,8 @@ import { atMost } from './ports.ts'
 import { probe, type TlsOptions } from './sockets.ts'
 
 /**
- * How long `ask` waits for the other servers after the first one has answered. If four times the
- * first server's response time is longer, it waits that long instead.
+ * After the first server has answered, `ask` waits at least this long for the others. It waits four
+ * times as long as the first answer took, if that is longer.
  */
 const WAIT_MIN_MS = 250
 
@@ -71,7 +71,8 @@ export class ServerChoice {
       answers.set(server, { ...server, mode, latencyMs: performance.now() - startedMs })
     })
     const all = Promise.allSettled(asked)
-    // Rejects when no server serves.
+    // Wait for the first server that reports that it is serving. If none does, `Promise.any`
+    // rejects, which we ignore.
     await Promise.any(asked).catch(() => {})
     await atMost(Math.max(WAIT_MIN_MS, 4 * (performance.now() - startedMs)), all)
     return servers.map(server => answers.get(server) ?? server)

@@ -187,7 +187,8 @@ async function firstAnswer(client: ZkClient, signal: Signal | undefined): Promis
       await client.exists('/', { signal })
       return
     } catch (error) {
-      // The client may be denied the root and still have access to the znodes that it needs.
+      // Ignore `noAuth`. A client that may not read the root can still have access to the znodes
+      // that it needs.
       if (hasCode(error, 'noAuth')) return
       // Finding a server may take longer than the timeout of one request, so try again. The loop
       // ends when `connect` closes the client after `connectTimeoutMs`.
@@ -230,7 +231,8 @@ function ticketsOf(
 }
 
 /**
- * Checks the option `session`, because credentials lose their types when they are stored as JSON.
+ * Checks the option `session`. The id and password may have been stored as JSON, which doesn't
+ * preserve a bigint or a Uint8Array.
  */
 function sessionOf(session: Credentials | undefined): Credentials | undefined {
   if (session === undefined) return undefined

@@ -33,7 +33,10 @@ export interface SocketHandler {
   readonly closed: (reason: string) => void
 }
 
-/** The buffer that all sockets read into. A stream would allocate one for each read. */
+/**
+ * All sockets read into this one buffer. Reading them as Node.js streams would allocate a new
+ * buffer for each read.
+ */
 const READ_BYTES = new Uint8Array(64 * 1024)
 
 export function openSocket(

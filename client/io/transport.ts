@@ -104,8 +104,8 @@ export class SocketTransport implements Transport {
 
   #open(link: LinkEvents, server: Server): void {
     this.#current = server
-    // Record a default reason, in case the session stops waiting before the server answers. Keep an
-    // earlier failure, which is more informative.
+    // Record "no answer" as this server's failure in advance, in case the session stops waiting
+    // before the server answers. Don't overwrite an earlier failure, which is more informative.
     if (!this.#failures.has(server.name)) {
       this.#failures.set(server.name, `${server.name}: no answer in time`)
     }

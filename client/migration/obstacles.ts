@@ -86,8 +86,9 @@ export function obstacle(
 }
 
 /**
- * Returns the first id of a block of server ids that no old member uses. If all blocks are in use,
- * returns the first id of the first block.
+ * The new voters need a range of consecutive server ids that no old member uses. Returns the first
+ * id of such a range. If every range in MIGRATION_FIRST_IDS is in use, returns the start of the
+ * first range.
  */
 export function freeFirstId(old: readonly Member[]): number {
   const free = MIGRATION_FIRST_IDS.find(first => !old.some(({ id }) => isInBlock(id, first)))
@@ -311,8 +312,8 @@ function* ofSecurity(
         : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
-  // A JAAS file may configure SASL for clients, between members, or both, so its presence alone
-  // proves nothing.
+  // The presence of a JAAS file doesn't prove that clients use SASL, because the file may configure
+  // SASL for clients, between members, or both.
   const hasJaas = keys.has('java.security.auth.login.config')
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true

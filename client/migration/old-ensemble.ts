@@ -32,8 +32,8 @@ export interface OldSettings {
   /** Keys of zoo.cfg, and system properties without the prefix `zookeeper.`. */
   readonly keys?: ReadonlyMap<string, string> | undefined
   /**
-   * Whether `keys` is complete. Members of an Apache ensemble show only the keys of zoo.cfg that
-   * become system properties.
+   * Whether `keys` has all of the server's settings. It doesn't for a member of an Apache ensemble,
+   * which reveals only those keys of zoo.cfg that it turns into system properties.
    */
   readonly hasAllKeys?: boolean | undefined
 }

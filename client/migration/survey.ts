@@ -47,7 +47,8 @@ export async function surveyOld(
 ): Promise<OldEnsemble> {
   const { named, known, isOld = () => true, adminPort } = survey
   const first = known ? [] : await Promise.all(named.map(place => askServer(ask, place, undefined)))
-  // A standalone server that was started on an ensemble's data still lists that ensemble's members.
+  // Ignore the configuration of a standalone server. If it was started on an ensemble's data, it
+  // still lists that ensemble's members, although it no longer belongs to them.
   const listed = first
     .filter(({ state }) => state?.mode !== 'standalone')
     .map(({ session }) => membershipIn(session?.config))
@@ -56,7 +57,8 @@ export async function surveyOld(
   const asked = await Promise.all(
     membership.members.filter(isOld).map(member => {
       const place = clientAddressOf(member, survey)
-      // A wildcard address would connect to our own machine.
+      // Don't query a member that is listed with a wildcard address, because the connection would
+      // go to our own machine.
       if (!isAnyHost(place.host)) return askServer(ask, place, member)
       return Promise.resolve({ ...UNASKED, place, member, failure: 'this is no address' })
     }),

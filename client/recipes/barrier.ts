@@ -93,8 +93,9 @@ export class DoubleBarrier {
       const isComplete = children.filter(isParticipant).length >= this.#count
       if (isComplete)
         await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
-      // Also continue if the `ready` znode exists. Other participants may already be leaving, so
-      // that the count is too low, and they are then waiting for this participant.
+      // Also continue if the `ready` znode exists, even if too few participants are listed. Some
+      // may have finished and removed their znodes already, and they are now waiting for this
+      // participant to finish too.
       const isReady = isComplete || children.includes(READY)
       // This participant's znode is missing if its session has expired, and is then created again.
       return isReady || !children.includes(this.#own)

@@ -20,8 +20,9 @@ import { AbortController, signalOf, type Waiting } from './steps.ts'
 const READS_MAX = 256
 
 /**
- * A caller that waits for certain znodes to be read. Reads are numbered. `open` maps each awaited
- * path to the lowest read number that is recent enough.
+ * Represents a caller that is waiting until certain znodes have been read. Each read gets an
+ * increasing number. For each path that the caller still waits for, `open` holds the number from
+ * which a read of that path is recent enough.
  */
 interface Round {
   readonly open: Map<string, number>
@@ -183,8 +184,8 @@ export class Cache {
   #readNext(): void {
     for (const [path, isDeep] of this.#todo) {
       if (this.#reading.size >= READS_MAX || this.#isOver) return
-      // A read of this znode is in flight, and its result may be older than the event. Keep the
-      // path in `#todo`, so that it is read again afterwards.
+      // A read of this znode is in flight, and may miss the change that the watch has just
+      // reported. Keep the path in `#todo`, so that it is read again afterwards.
       if (this.#reading.has(path)) continue
       this.#todo.delete(path)
       const read = ++this.#reads
@@ -274,7 +275,8 @@ export class Cache {
   async #round(): Promise<void> {
     if (this.#isOver) throw this.#error
     const open = new Map(this.#reading)
-    // A read in flight does not count if there was an event after it was sent.
+    // For a znode that has changed again since its current read was sent, wait for the next read,
+    // because the current one may miss that change.
     for (const path of this.#todo.keys()) open.set(path, this.#reads + 1)
     if (open.size === 0) return
     await new Promise<void>((resolve, reject) => this.#rounds.add({ open, resolve, reject }))

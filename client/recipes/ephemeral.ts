@@ -62,8 +62,9 @@ export class Ephemeral {
       onCreated = resolve
     })
     this.ended = this.#stay(onCreated).catch((error: unknown) => {
-      // These errors are a normal end. When the client is closed, the znode is deleted before the
-      // client reports its new state, so a request may still be made and fail.
+      // Treat these errors as a normal end. When the client is closed, the server deletes the znode
+      // before the client reports that it is closed. This class may then try to create the znode
+      // again, and that request fails.
       if (!hasCode(error, 'closing', 'sessionExpired')) throw error
     })
     const never = this.ended.then(() => {
@@ -101,7 +102,8 @@ export class Ephemeral {
     const zk = this.#zk
     await this.#untilClosed(this.#keep(onCreated))
     await persist(zk, async () => {
-      // By now, the znode at this path may belong to another client.
+      // Check the owner before deleting, because the znode at this path may belong to another
+      // client by now.
       if (await this.#isOwn()) await unless('noNode', zk.delete(this.path))
     })
   }

@@ -72,7 +72,7 @@ export class Group {
         await untilEvent(this.#zk, this.#path, isOther, signal)
       }
     } catch (error) {
-      // The client may close while the loop reads.
+      // If the client is closed during a read, end the loop without an error.
       if (!hasCode(error, 'closing')) throw error
     }
   }

@@ -168,7 +168,8 @@ export class Hold {
 export async function runWith<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
   try {
     const result = await work(hold)
-    // The work may have released the hold itself.
+    // Check the signal too. If `work` has released the hold itself, the hold is no longer certain,
+    // but it wasn't lost.
     if (!hold.isCertain && hold.signal.aborted) throw (hold.signal as AbortSignal & Signal).reason
     return result
   } finally {

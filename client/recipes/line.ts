@@ -120,8 +120,8 @@ export class Line {
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
-        // With several places, the turn can come when any of the clients ahead leaves, so watch the
-        // whole list of children.
+        // If several clients can have their turn at once, as with a semaphore, this client's turn
+        // can come when any client ahead of it leaves. So watch the whole list of children.
         const isDue = async ({ watch }: Watched): Promise<boolean> => {
           const { children } = await zk.getChildren(this.path, { watch })
           return (rivalsBefore(children)?.length ?? 0) < places

@@ -29,8 +29,9 @@ export class Queue {
   readonly #options: RecipeOptions
   readonly #offers: WriteWitness
   /**
-   * Removals have their own witness, so that they don't queue behind offers. While the servers are
-   * full, an offer waits until items are removed.
+   * Removals use a separate WriteWitness, because each one runs its writes in order. While the
+   * servers are full, an `offer` waits until items are removed, so a removal that queued behind it
+   * would never run.
    */
   readonly #removals: WriteWitness
   /**

@@ -27,9 +27,15 @@ export interface Waiting {
   readonly signal?: Signal | undefined
 }
 
-/** The container for the znodes of `witness.ts`, relative to the client's root. */
+/**
+ * The container znode that holds the helper znodes of `witness.ts`, which show whether a write was
+ * applied. The path is relative to the client's chroot.
+ */
 export const WITNESSES_PATH = '/zkcluster-witnesses'
-/** The persistent child that keeps servers from deleting a container. */
+/**
+ * The name of a persistent child that a counter adds to its znode. If that znode is a container,
+ * the child keeps the servers from deleting it.
+ */
 export const KEEP_NAME = 'zkcluster-keep'
 
 interface Aborter {
@@ -84,9 +90,9 @@ export async function untilClient(
 
 /**
  * Calls `arm` to set a watch at `path`, and waits until the watch fires or the session ends.
- * Returns at once if `arm` returns true, or if it fails with `noNode`, because it has then set no
- * watch. Afterwards, callers must check their condition again. The watch is always removed at the
- * end.
+ * Returns at once if `arm` returns true. It also returns at once if `arm` fails with `noNode`,
+ * because no watch was set in that case. Afterwards, callers must check their condition again. The
+ * watch is always removed at the end.
  */
 export async function untilEvent(
   zk: ZkClient,

@@ -42,9 +42,9 @@ interface Own {
 export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
 
 /**
- * The witness znodes that no write is using, by their ACL. They are reused because some programs
- * create a counter or queue for a single write, and each would otherwise leave a znode behind until
- * the session ends.
+ * The witness znodes that no write is currently using, grouped by their ACL. They are reused across
+ * recipe objects, because some programs create a new counter or queue object for each write. Each
+ * such object would otherwise leave a znode behind until the session ends.
  */
 const IDLE = new WeakMap<ZkClient, Map<string, Own[]>>()
 
@@ -74,8 +74,9 @@ export class WriteWitness {
   }
 
   /**
-   * Runs `work` when earlier work has ended, so that writes keep the order of the calls. The signal
-   * can abort the work only at points where no write can have been applied.
+   * Runs `work` after all earlier work has ended, so that writes keep the order of the calls. The
+   * signal aborts the work only while it is certain that no write has been applied, so an aborted
+   * call has changed nothing.
    */
   async inTurn<T>(
     work: (write: WitnessedWrite) => Promise<T>,
@@ -89,8 +90,9 @@ export class WriteWitness {
       try {
         own = this.#idle.pop() ?? (await this.#create())
       } catch (error) {
-        // The servers have no memory or quota left for a witness. Delete without one, because
-        // deleting is what frees that space.
+        // The servers have no memory or quota left to create a witness znode. Send the delete
+        // without a witness, because otherwise a full queue could never be emptied to free that
+        // space.
         if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
           return await this.#removeUnwitnessed(operation.path, retry)
         }
@@ -150,8 +152,8 @@ export class WriteWitness {
 
   /**
    * Finds out whether a write whose answer was lost has been applied, and makes sure that it can't
-   * be applied later. To do so, it sets the witness to `VOID`, expecting the same version as the
-   * lost write does. Only one of the two writes can therefore succeed.
+   * be applied later. To do so, it sets the witness znode to `VOID`. That write and the lost one
+   * both require the same version of the witness znode, so only one of the two can succeed.
    */
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk

@@ -23,7 +23,10 @@ export const DELETE_BATCH = 1000
 /** How often a delete is attempted, because other clients may change the subtree meanwhile. */
 const ATTEMPTS = 5
 const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
-/** The limit for the total length of the ACLs that are remembered as already tested. */
+/**
+ * ACLs whose delete permission has been tested are remembered, so that each is tested only once.
+ * This limits their total length, in characters.
+ */
 const TRIED_CHARACTERS = 200_000
 
 /** Counts the znodes of a subtree. Rejects if the user cannot delete all of them. */
@@ -81,7 +84,8 @@ function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
     if (isOpenFor(acl, Perms.delete)) return false
     const key = JSON.stringify(acl)
     if (tried.has(key)) return false
-    // Don't remember an ACL with hidden hashes, because different ACLs would look the same.
+    // Don't remember an ACL whose digest hashes the server has hidden. A different ACL could look
+    // the same, and would then go untested.
     if (!acl.some(isHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
     return true
   }

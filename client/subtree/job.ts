@@ -26,8 +26,8 @@ export interface Job {
 }
 
 /**
- * The part of a job that a walk needs. Without `skip`, the walk fails at a znode that the user may
- * not read.
+ * The fields of a Job that are needed to walk a subtree. If `skip` is absent, the walk fails when
+ * it reaches a znode that the user may not read.
  */
 export type Walk = Pick<Job, 'zk'> & Partial<Pick<Job, 'progress' | 'skip'>>
 

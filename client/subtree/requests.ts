@@ -44,8 +44,8 @@ export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined>
 
 /**
  * Tests a write without applying it. Returns the error code with which the server would refuse the
- * write, or undefined if it would succeed. The write is sent in a multi that always fails, because
- * that multi also deletes one znode twice.
+ * write, or undefined if it would succeed. To keep the write from being applied, it is sent in a
+ * multi that also deletes one znode twice, and therefore always fails.
  */
 export async function probeWrite(
   zk: ZkClient,

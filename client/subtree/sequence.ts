@@ -14,9 +14,9 @@ export function sequenceOf({ cversion, numChildren }: Stat): number {
 }
 
 /**
- * Returns the lowest sequence counter that a parent must have, given the number at the end of this
- * child's name. It is used for exports that contain no counters. Very large numbers are ignored,
- * because they are more likely timestamps or ids.
+ * Estimates a parent's sequence counter from the number at the end of this child's name, and
+ * returns the lowest value that the counter can have. This is needed for exports that don't record
+ * the counters. Very large numbers are ignored, because they are more likely timestamps or ids.
  */
 export function sequenceAfter(path: string): number {
   const digits = /000\d{7}$/.exec(path.slice(-10))?.[0]

@@ -110,8 +110,9 @@ async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSett
 }
 
 /**
- * Finds out whether the server skips ACL checks, using a session that hasn't logged in. Returns
- * undefined if the ACL itself may allow the write.
+ * Finds out whether the server skips ACL checks, using a session that hasn't logged in. It tests
+ * whether a write is permitted although the ACL forbids it. Returns undefined if the ACL may allow
+ * that write anyway, because the test then proves nothing.
  */
 async function isAclSkipped(zk: ZkClient, signal: AbortSignal): Promise<boolean | undefined> {
   if (!(await mayWriteConfig(zk, signal))) return false
