@@ -76,12 +76,13 @@ const controller: Controller = {
     const [namespace = '', cluster = ''] = name.split('/')
     metrics.steps.inc({ step: step.step })
     metrics.lastReconcile.set({ namespace, cluster }, systemClock.wallMs() / 1000)
-    // Remove this metric first, because its condition disappears when `spec.auth` is removed.
+    // Remove the metric for LoginsApplied before setting the current conditions. That condition
+    // disappears when `spec.auth` is removed, and its metric would otherwise keep the last value.
     metrics.condition.remove({ namespace, cluster, type: 'LoginsApplied' })
     for (const { type, status } of conditions) {
       metrics.condition.set({ namespace, cluster, type }, status === 'True' ? 1 : 0)
     }
-    // Observers start only when a migration has finished.
+    // Expect no observers during a migration, because they start only when it has finished.
     const { isStopped, migration } = desired.input.facts
     const expectsNone = isStopped === true || migration !== undefined
     metrics.setPools(

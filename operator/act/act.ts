@@ -154,10 +154,10 @@ function remove(
 }
 
 /**
- * Restarts a pod. If its file systems are waiting to grow, it first records the restart on their
- * claims, because a second restart wouldn't help if this one doesn't. The record holds the pod's
- * uid and counts only once that pod is gone, so it stays correct if the operator crashes before the
- * restart.
+ * Restarts a pod. If the pod's file systems are waiting to grow, the restart is first recorded on
+ * their claims, so that the operator doesn't restart the pod again if this restart doesn't help.
+ * The record holds the pod's uid, and counts only once that pod is gone. So if the operator crashes
+ * between writing the record and restarting the pod, the restart is still made.
  */
 async function restart(
   { kube }: ActPorts,
@@ -176,9 +176,10 @@ async function restart(
 }
 
 /**
- * Evicts a pod. Restarts and node drains then share one disruption budget, so they never stop two
- * voters together. If the operator may not evict pods, or the pod has a second budget, the pod is
- * deleted instead. Only the planner's check that the ensemble is settled protects the quorum then.
+ * Evicts a pod. Using an eviction makes restarts and node drains share one disruption budget, so
+ * together they never stop two voters at once. If the operator may not evict pods, or the pod has a
+ * second budget, the pod is deleted instead. In that case, the quorum is protected only by the
+ * planner's check that the ensemble is settled.
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {
@@ -270,7 +271,7 @@ async function oldCredentials(
   return found
 }
 
-/** Event reasons of the steps that are reported as events. */
+/** Maps each kind of step that is reported as a Kubernetes event to the reason of that event. */
 const EVENTS: Readonly<Partial<Record<Step['step'], string>>> = {
   markInitialized: 'Initialized',
   writeCertificates: 'CertificatesChanged',

@@ -39,9 +39,10 @@ export async function applyAll(
  * template with the fields of other clients. After `kubectl rollout undo`, for example, a variable
  * could end up with both `value` and `valueFrom`, which the API server rejects.
  *
- * A replacement makes its own field manager the owner of the fields, so every later change needs a
- * replacement too. The call fails if the set's generation is no longer `generation`, so that a
- * `kubectl rollout restart` since the observation isn't lost.
+ * Kubernetes tracks the owner of replaced fields separately from the owner of applied ones, so
+ * after one replacement, every later change needs a replacement too. The call fails if the
+ * StatefulSet's generation is no longer `generation`. Otherwise it could overwrite a `kubectl
+ * rollout restart` that a user has run since the observation.
  */
 async function prepareSet(
   kube: KubeApi,
@@ -67,7 +68,10 @@ async function clean(kube: KubeApi, object: Manifest): Promise<void> {
   await kube.patch(key, { spec }, { uid: found.metadata.uid })
 }
 
-/** A merge patch that removes every field not in `wanted`. The API server restores its defaults. */
+/**
+ * Builds a merge patch that removes every field which isn't in `wanted`. If a removed field has a
+ * default, the API server fills that in again.
+ */
 function only(now: JsonObject, wanted: JsonObject): JsonObject {
   const gone = Object.keys(now).filter(key => wanted[key] === undefined)
   const kept = Object.entries(wanted).map(([key, value]) => {
@@ -76,7 +80,10 @@ function only(now: JsonObject, wanted: JsonObject): JsonObject {
   return Object.fromEntries([...gone.map(key => [key, null] as const), ...kept])
 }
 
-/** Records the generation, so that the next reconciliation detects later edits. */
+/**
+ * Stores the object's current `metadata.generation` in an annotation. If the two differ later, the
+ * operator knows that another client has edited the object.
+ */
 async function count(kube: KubeApi, object: Manifest): Promise<void> {
   const key = keyOf(object)
   const found = await kube.get(key)
@@ -88,8 +95,9 @@ async function count(kube: KubeApi, object: Manifest): Promise<void> {
 }
 
 /**
- * Keeps a pool's current number of replicas, which an autoscaler owns if `spec.observers.replicas`
- * isn't set. Otherwise the API server would fill in its default and remove observers at once.
+ * Preserves a pool's current number of replicas if `spec.observers.replicas` isn't set, which means
+ * that an autoscaler controls the number. Otherwise, applying a manifest without `replicas` would
+ * reset the field to its default and remove observers at once.
  */
 async function keepReplicas(kube: KubeApi, pool: Manifest): Promise<void> {
   if (numberAt(pool, 'spec', 'replicas') !== undefined) return

@@ -54,8 +54,8 @@ export async function writeCertificates(
 }
 
 /**
- * The labels of a Secret. The CA doesn't get the cluster's label, so that `guardPods` refuses to
- * mount it into a pod.
+ * Returns the labels of one of the two Secrets. The CA's Secret doesn't get the cluster's label, so
+ * that an operator with `guardPods` refuses to mount it into a pod.
  */
 function labelsOf(secret: string, { name }: ObjectMeta): Labels {
   const { [Label.cluster]: _cluster, ...others } = commonLabels(name)

@@ -61,7 +61,10 @@ export function passwordOf({ digest }: Credentials): string {
   return digest.slice(digest.indexOf(':') + 1)
 }
 
-/** Reports that a generated Secret was deleted or emptied, and has another password now. */
+/**
+ * Reports that a generated Secret was deleted or emptied, and that the operator has therefore
+ * generated a new password.
+ */
 export function reportNewPassword(
   kube: KubeApi,
   kind: Kind,

@@ -5,8 +5,8 @@ import type { PodShed } from '../plan/steps.ts'
 import { type ActPorts, credentialsOf } from './act.ts'
 
 /**
- * Makes members close connections. A refusal becomes an event, and the planner ends rounds that
- * have no effect.
+ * Tells members to close client connections. If a member refuses, that is only reported as an
+ * event. The planner stops by itself when its rounds of closing connections have no effect.
  */
 export async function shedClients(
   { kube, ensemble }: ActPorts,

@@ -32,7 +32,8 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
   pattern: '^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$',
   rules: [
     {
-      // The last two names would be mistaken for the quota znodes of the parent.
+      // ZooKeeper would mistake a znode named `zookeeper_limits` or `zookeeper_stats` for one of
+      // the znodes that hold its parent's quota.
       rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')",
       message:
         'expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats',
@@ -252,7 +253,10 @@ export function unchanged(name: string): ValidationRule {
 
 const READY = ".status.conditions[?(@.type=='Ready')]"
 
-/** Adds the printer columns that ZkUser and ZkNode share before and after a kind's own columns. */
+/**
+ * Returns the printer columns of a ZkUser or ZkNode: the kind's `own` columns, surrounded by the
+ * columns that both kinds share.
+ */
 export function columnsAround(...own: Resource['columns']): Resource['columns'] {
   return [
     column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),

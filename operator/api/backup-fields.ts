@@ -15,8 +15,8 @@ const TIME =
   '[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}([.][0-9]+)?(Z|[+-][0-9]{2}:[0-9]{2})'
 
 /**
- * A text field that is checked by a CEL rule instead of a pattern. For a pattern, the API server's
- * error would only show the regular expression.
+ * A text field that is checked by a CEL rule instead of a pattern. A rule can have a readable error
+ * message, whereas the error for a pattern only shows the regular expression.
  */
 function text(maxLength: number, pattern: string, expected: string, description: string) {
   const rules = [{ rule: `self.matches('${pattern}')`, message: `expected ${expected}` }]

@@ -17,8 +17,8 @@ export interface JsonObject {
 }
 
 /**
- * Checks a size with a CEL rule instead of a pattern. For a pattern, the API server's error would
- * only show the regular expression.
+ * Checks a size with a CEL rule instead of a pattern. A rule can have a readable error message,
+ * whereas the error for a pattern only shows the regular expression.
  */
 const SIZE_RULE: ValidationRule = {
   rule: "self.matches('^[0-9]+([.][0-9]+)?(Ki|Mi|Gi|Ti|Pi|Ei|k|M|G|T|P|E)?$')",
@@ -90,8 +90,8 @@ export function renderCrd(resource: Resource): JsonObject {
 
 /**
  * The default status, which an object has until the operator writes one. Without
- * `observedGeneration`, Helm 4 and Flux would treat the object as ready. Validation rules still see
- * no status when an object is created.
+ * `observedGeneration`, Helm 4 and Flux would treat the object as ready. Despite this default,
+ * validation rules see no status when an object is created.
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
 

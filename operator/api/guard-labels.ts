@@ -1,6 +1,7 @@
 /**
  * With `guardPods`, a cluster may use a Secret, claim or ServiceAccount only if that object's
- * labels name the cluster. Only users who may edit the object can set those labels.
+ * labels name the cluster. Only users who may edit the object can set those labels, so the labels
+ * prove their consent.
  */
 
 import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'

@@ -16,8 +16,8 @@ export const POOLS_MAX = 11
 export const ID_MAX = 254
 
 /**
- * The maximum length of a cluster's name. The limit applies to any StatefulSet, because
- * `<name>-<hash>` must fit into a label.
+ * The maximum length of a cluster's name. Every StatefulSet has this limit, because Kubernetes puts
+ * `<name>-<hash>` into a label of its pods, and a label's length is limited.
  */
 export const CLUSTER_NAME_MAX = 52
 
@@ -61,13 +61,15 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
   'sslQuorum',
   'portUnification',
   'quorum.auth.',
-  // The operator connects to the leader like any client, and has no SASL user.
+  // These two keys could lock the operator out, because it connects to the leader like any client
+  // and has no SASL user.
   'leaderServes',
   'sessionRequireClientSASLAuth',
 ]
 
 /**
- * The prefix of environment variables that only the operator may set. It also reserves `POD_NAME`.
+ * The prefix of environment variables that only the operator may set. The variable `POD_NAME` is
+ * reserved for the operator too.
  */
 export const OWN_VARIABLES = 'ZK_POD_'
 

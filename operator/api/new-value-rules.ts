@@ -4,8 +4,8 @@ import type { NewValueRule, Schema, ValidationRule } from './schema.ts'
 /**
  * Turns each NewValueRule into two CEL rules at the root of the resource, one for new objects and
  * one for updates. They must be at the root because only a rule there can see the status, whose
- * absence identifies a new object. Also, the API server would skip a field's own rule with
- * `oldSelf` when that field is first added.
+ * absence identifies a new object. A rule on the field itself would also miss the update that first
+ * adds the field, because the API server skips rules that use `oldSelf` if there is no old value.
  */
 export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
   return [...withPaths(spec, ['spec'])].flatMap(([rule, names]) => {

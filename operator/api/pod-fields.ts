@@ -69,7 +69,10 @@ export const POD_SECURITY = {
   seccompProfile: { type: 'RuntimeDefault' },
 } as const
 
-/** Longer than any name that Kubernetes accepts, or any path on a command line. */
+/**
+ * Maximum lengths for names and paths. They are generous enough for any name that Kubernetes
+ * accepts, and for any path on a command line.
+ */
 const NAME_MAX = 253
 const PATH_MAX = 2048
 
@@ -92,9 +95,10 @@ function onceEach(key: string, what: string): NewValueRule {
 }
 
 /**
- * Makes rules pass if a list has an entry without `key`. Such entries never worked, and another
- * rule rejects new ones. If an existing object has one, evaluating these rules would fail, which
- * would prevent the operator from writing the status.
+ * Wraps rules about a list so that they pass if some entry lacks the field `key`. Such entries
+ * never worked, and another rule rejects new ones. But an existing object may have one, and then
+ * the unwrapped rules would fail to evaluate, which would keep the operator from writing the
+ * status.
  */
 function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
   return newValueRules.map(({ holds, message }) => ({
@@ -200,8 +204,8 @@ function listOf(names: readonly string[]): string {
 }
 
 /**
- * Rules that reserve the names of volumes which members have only with certain features. If a
- * feature is off, the user's volumes may have its name.
+ * Some features, such as TLS, add a volume to the members' pods. These rules forbid a user's volume
+ * with the same name, but only while the feature is on.
  */
 export const OPTIONAL_VOLUMES: readonly NewValueRule[] = [
   ['log', 'storage', 'log'],

@@ -20,8 +20,8 @@ const FACTORS: Readonly<Record<string, number>> = {
 export function parseQuantity(text: string | undefined): number | undefined {
   const match = /^(\d+(?:\.\d+)?)(m|[kMGTPE]|[KMGTPE]i)?$/.exec(text ?? '')
   if (match === null) return undefined
-  // The API server writes 1.5Gi as 1610612736, and a size with a fraction of a byte in thousandths
-  // (suffix `m`).
+  // The API server rewrites sizes: 1.5Gi becomes 1610612736, and a size that isn't a whole number
+  // of bytes is written in thousandths of a byte, with the suffix `m`.
   if (match[2] === 'm') return Number(match[1]) / 1000
   return Number(match[1]) * (FACTORS[match[2] ?? ''] ?? 1)
 }

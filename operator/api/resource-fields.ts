@@ -34,8 +34,9 @@ export const RESOURCES: ForeignSchema = {
 }
 
 /**
- * A map of resources with a minimum for memory. It also allows 0, which means no limit to
- * Kubernetes. Invalid quantities pass, because another rule rejects them.
+ * The schema for a map of resources whose `memory` must be at least `leastMi` MiB. It also allows
+ * 0, which means no limit to Kubernetes. This schema's rule ignores invalid quantities, because
+ * another rule rejects them.
  */
 function memoryFrom(leastMi: number, description: string): Field {
   const holds = (of: string): string => {
@@ -60,7 +61,7 @@ export const MEMBER_RESOURCES: Field = {
   fields: {
     ...RESOURCES.fields,
     requests: memoryFrom(1, 'The resources that Kubernetes reserves for the container.'),
-    // Container runtimes can't start a container with less memory.
+    // Container runtimes can't start a container with less than 4 MiB of memory.
     limits: memoryFrom(4, 'The maximum resources that the container may use.'),
   },
   description: 'Resource requests and limits for each member.',

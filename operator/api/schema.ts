@@ -84,7 +84,10 @@ export interface ObjectSchema extends Common {
   readonly kind: 'object'
   /** Name of the TypeScript interface. */
   readonly name: string
-  /** With `{}`, the defaults of the fields apply even if the object is missing. */
+  /**
+   * If this is `{}`, the API server creates the object when it is missing, so that the defaults of
+   * its fields still apply.
+   */
   readonly default?: Readonly<Record<string, never>>
   readonly fields: Readonly<Record<string, Field>>
 }
@@ -103,7 +106,10 @@ export interface ListSchema extends Common {
   readonly kind: 'list'
   readonly items: Schema
   readonly maxItems: number
-  /** In `map` lists, each entry can have another field manager. */
+  /**
+   * How server-side apply merges the list. With `map`, different field managers can own different
+   * entries.
+   */
   readonly listType: 'atomic' | 'set' | 'map'
   readonly keys?: readonly string[]
 }
@@ -125,8 +131,9 @@ export interface ForeignSchema extends Common {
   readonly type: string
   readonly default?: ForeignValue
   /**
-   * The fields that the CRD checks itself, because rules use them, or because Kubernetes' later
-   * error wouldn't name them.
+   * The fields that the CRD checks itself instead of leaving them to Kubernetes. A field is listed
+   * if a CEL rule uses it, or if the error that Kubernetes would report later doesn't name the
+   * field.
    */
   readonly fields?: Readonly<Record<string, Field>>
   /** If true, `fields` is complete, and no other fields are allowed. */

@@ -43,7 +43,8 @@ function volume(name: string, description: string): ObjectSchema {
 /**
  * The rules that keep volumes from shrinking. They compare the new size with the size in the
  * status, or with the old spec if the status has none yet. These rules are at the root of the
- * resource, because a rule sees only the field that it belongs to.
+ * resource, because a rule sees only the field that it is attached to, and these rules need both
+ * the spec and the status.
  */
 export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).map(volume => {
   const size = (self: string): string => `${self}.spec.storage.${volume}.size`

@@ -9,7 +9,8 @@ const TIME = /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.\d+)?(?:Z|([+-]\d\
 
 /**
  * Parses a timestamp into milliseconds since 1970, or returns undefined if it is invalid. Fractions
- * are cut off. kubectl writes local time with an offset: `2026-11-25T15:05:59+01:00`.
+ * of a second are dropped. A time zone offset, as in `2026-11-25T15:05:59+01:00`, is accepted,
+ * because kubectl writes local time in that form.
  */
 export function parseTime(text: string | undefined): number | undefined {
   const match = TIME.exec(text ?? '')

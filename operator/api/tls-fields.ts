@@ -70,8 +70,8 @@ export const TLS: Field = {
             'issues. Remove them, or remove secretName',
         },
         {
-          // The operator's own Secret may be named, so that users can prepare a rollback to a
-          // version before 0.4.0.
+          // As an exception, `secretName` may be added or removed if it names the Secret that the
+          // operator manages. Users need that to prepare a rollback to a version before 0.4.0.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
             "(has(self.secretName) && self.secretName.endsWith('-managed-tls')) || " +

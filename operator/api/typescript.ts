@@ -145,8 +145,8 @@ function objectsOf(schema: Schema, path: string): PlacedObject[] {
 const SHORT_DESCRIPTION = 100
 
 /**
- * The section for one object of a spec. `written` says where each table and row first appeared, so
- * that the page refers to that place instead of repeating it.
+ * Renders the section for one object of a spec. `written` records where each table and row first
+ * appeared, so that later sections can refer to that place instead of repeating the text.
  */
 function specSection(
   { path, schema }: PlacedObject,

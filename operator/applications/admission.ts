@@ -1,7 +1,8 @@
 /**
- * Decides which ZkUsers and ZkNodes a cluster accepts. A tenant's names and paths follow from its
- * namespace and from the cluster's spec, so a tenant can't take over the users or znodes of another
- * one, even of a former one.
+ * Decides which ZkUsers and ZkNodes a cluster accepts. A tenant is another namespace that may use
+ * the cluster. Its user names and znode paths are determined by its namespace and by the cluster's
+ * spec. So a tenant can't take over the users or znodes of another tenant, even of one that no
+ * longer exists.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -35,7 +36,10 @@ export function findTenant(
   return tenant && { paths: [`/tenants/${namespace}`], ...tenant }
 }
 
-/** The subtrees of a namespace, or undefined if it may not use the cluster. */
+/**
+ * Returns the roots of the znode subtrees that a namespace may use, or undefined if the namespace
+ * may not use the cluster at all.
+ */
 function pathsOf(cluster: ZkCluster, namespace: string): readonly string[] | undefined {
   return namespace === cluster.meta.namespace ? [''] : findTenant(cluster, namespace)?.paths
 }
@@ -52,8 +56,8 @@ export function loginName(cluster: ZkCluster, { meta, spec }: ZkUser): string {
 }
 
 /**
- * The subtrees that both the user's `paths` and its confined tenant allow. Undefined stands for the
- * whole tree.
+ * Returns the subtrees that a user may access, or undefined for the whole tree. They are the user's
+ * `paths`. If the user's tenant is `confined`, they are also limited to the tenant's `paths`.
  */
 export function allowedSubtrees(
   cluster: ZkCluster,
@@ -68,8 +72,9 @@ export function allowedSubtrees(
 }
 
 /**
- * Decides which objects are refused. Objects that already hold a name or path are judged first, so
- * they keep it even if an older object becomes eligible later.
+ * Decides which objects are refused. Objects that were already granted a user name or a path are
+ * checked first. That way they keep it, even if an older object that wants the same name or path
+ * becomes eligible later.
  */
 function refusalsOf<T extends Application>(
   objects: readonly T[],
@@ -103,7 +108,8 @@ export function refusedUsers(
       return no('KerberosInUse', 'the ZkCluster has spec.kerberos, so it accepts no passwords')
     }
     const name = loginName(cluster, user)
-    // A SASL user named `super` would pass every ACL of the scheme `sasl`.
+    // Refuse the name `super`, because a SASL user with that name would pass every ACL of the
+    // scheme `sasl`.
     if (name === 'super' || name === anySaslUser(spec)) {
       return no('UserNameReserved', `${name} has a special meaning in ACLs; expected another name`)
     }
@@ -120,9 +126,10 @@ function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
 }
 
 /**
- * Returns why the data of a deleted ZkNode must be kept, if it must. If another ZkNode is waiting
- * for the same subtree, the data may belong to that one, because a restore loses the status that
- * says which of them holds the subtree.
+ * Returns why the data of a deleted ZkNode must be kept, or undefined if it may be deleted. The
+ * data is kept if another ZkNode is waiting for the same subtree, because it may really be that
+ * ZkNode's data. Only the status records which ZkNode owns a subtree, and the status is lost when
+ * the objects are restored from a backup.
  */
 export function reasonToKeepData(
   node: ZkNode,

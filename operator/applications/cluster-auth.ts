@@ -71,8 +71,9 @@ export async function reconcileAuth(
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
   const wasClosed = mark(Annotation.rootClosed) === 'true'
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
-  // Record that the root may be closed before closing it, so that the operator knows to reopen it
-  // later, even if it crashes in between.
+  // Before restricting the ACL of the root znode, record in the Secret that it may be restricted.
+  // The operator then knows to lift the restriction later, even if it crashes right after setting
+  // the ACL.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
   // Pods that are older than the ZkCluster belong to an earlier one with the same name.
@@ -109,8 +110,9 @@ async function memberLogin(
 }
 
 /**
- * Closes or opens the root. Returns true when that is done, false if it must wait, or the leader's
- * refusal.
+ * Restricts the ACL of the root znode if `closes` is true, and otherwise opens it to all clients.
+ * Returns true when that is done, and false if it must be tried again later. If the leader refuses,
+ * returns the error message.
  */
 async function setRoot(state: AuthState, closes: boolean): Promise<boolean | string> {
   const { spec } = state.cluster

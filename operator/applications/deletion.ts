@@ -58,8 +58,8 @@ export async function release(kube: KubeApi, node: ZkNode, problem?: string): Pr
 type Removal = (() => Promise<boolean>) | string
 
 /**
- * Deletes the data of a ZkNode that is being deleted and holds its path. Returns false if work is
- * left.
+ * Deletes the znodes of a ZkNode that is being deleted. The ZkNode must be the one that was granted
+ * its path. Returns false if work is left.
  */
 export async function deleteData(
   kube: KubeApi,

@@ -11,7 +11,9 @@ import { names } from '../desired/names.ts'
 import { type Logins, STATE_KEY, storedLogins } from '../observe/stored-logins.ts'
 import { secretData } from './passwords.ts'
 
-/** A placeholder, because a JAAS section needs at least one user. No ZkUser can have this name. */
+/**
+ * A placeholder user, because a JAAS section needs at least one user. No ZkUser can have this name.
+ */
 const PLACEHOLDER = 'zkcluster:unused'
 
 /** Reads the content of the Secret, or generates new passwords if there is none. */

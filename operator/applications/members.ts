@@ -47,7 +47,10 @@ export function behind(members: readonly MemberPod[], revision: number): readonl
   return members.filter(({ answer }) => (answer?.loginRevision ?? revision) < revision)
 }
 
-/** After this time kubelets have updated the Secret by themselves. */
+/**
+ * This long after a Secret has changed, kubelets have updated its mounted copies without being
+ * prompted.
+ */
 const KUBELET_SYNC_MS = 120_000
 
 /**

@@ -109,8 +109,8 @@ function aclOf(
 const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')
 
 /**
- * Whether some members still run without `spec.auth`, so that they lack the ACL scheme `sasl` and
- * `enforceQuota`.
+ * Whether some members haven't restarted with `spec.auth` yet. Such members don't support the ACL
+ * scheme `sasl`, and don't have `enforceQuota` turned on.
  */
 export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'members'>): boolean {
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)

@@ -11,7 +11,10 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
 import type { Application } from './objects.ts'
 
-/** The metadata of the Secret or ConfigMap that has the name of its owner. */
+/**
+ * Builds the metadata for the Secret of a ZkUser or the ConfigMap of a ZkNode. The object gets the
+ * same name as its owner.
+ */
 export function ownedBy({ kind, meta }: Application): Manifest['metadata'] {
   const { name, namespace, uid } = meta
   return {
@@ -47,8 +50,9 @@ export async function getOwned(
 }
 
 /**
- * Applies a Secret or ConfigMap, with the cluster's `spec.labels` added. Skips the write if `found`
- * already has the same data, labels and annotations, and an owner. Returns the resulting manifest.
+ * Applies a Secret or ConfigMap, with the cluster's `spec.labels` added. Skips the write if the
+ * existing object, `found`, has an owner and already has the same data, labels and annotations.
+ * Returns the resulting manifest.
  */
 export async function applyChanged(
   kube: KubeApi,

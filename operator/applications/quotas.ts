@@ -1,7 +1,7 @@
 /**
  * The quotas with which a cluster limits its tenants. ZooKeeper applies only the nearest quota
- * above a znode, so a ZkNode within a tenant's quota may not have its own, which would override the
- * tenant's.
+ * above a znode, so a quota on a ZkNode would override the quota of its tenant. A ZkNode below a
+ * tenant's quota therefore may not have a quota of its own.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -28,7 +28,8 @@ export async function applyTenantQuotas(
   const subtrees = [...new Set([...named.filter(name => name !== '*'), ...namespaces])]
     .flatMap(namespace => findTenant(cluster, namespace) ?? [])
     .flatMap(({ paths, quota }) => paths.map(path => ({ path, quota })))
-    // Where tenants share a subtree, the outermost quota counts.
+    // If the subtrees of several tenants overlap, only the outermost quota is set. So handle
+    // subtrees with a quota first, and shorter paths before longer ones.
     .sort((a, b) => Number(!a.quota) - Number(!b.quota) || a.path.length - b.path.length)
   const quotas = new Map<string, Usage | TreeError | undefined>()
   for (const { path, quota } of subtrees) {

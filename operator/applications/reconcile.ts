@@ -46,12 +46,12 @@ export interface ApplicationPorts extends PasswordPorts {
 }
 
 /**
- * The pause before the next pass. The operator isn't allowed to watch Secrets, so it notices a new
- * password only in that pass.
+ * The pause before the next pass, while work is left (`wait`) and otherwise (`rest`). The operator
+ * isn't allowed to watch Secrets, so it notices a changed password only in the next pass.
  */
 const AGAIN_MS = { wait: 2000, rest: 30_000 } as const
 
-/** The reasons that go away without any action by a user. */
+/** The reasons for not being ready that go away without any action by a user. */
 const PASSING: readonly string[] = [
   'ClusterNotReady',
   'Delivering',
@@ -71,8 +71,8 @@ export async function reconcileApplications(
 ): Promise<Result> {
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
-  // If the operator has the permissions of an older version, it can't list these kinds. Clusters
-  // must still work then.
+  // An operator that still has the RBAC permissions of an older version can't list ZkUsers and
+  // ZkNodes. Its clusters must work anyway, so continue without those objects.
   const listing = await listApplications(kube, namespaces, { namespace, name }).catch(
     (error: unknown) => {
       if (hasReason(error, 'Forbidden')) return error
@@ -130,8 +130,9 @@ async function report<Status extends Application['status']>(
 }
 
 /**
- * Handles the objects of a cluster that doesn't exist. A ZkNode keeps its path, because the next
- * ZkCluster with this name may reuse the disks that hold its data.
+ * Handles the ZkUsers and ZkNodes that name a cluster which doesn't exist. A ZkNode remains the
+ * owner of its path, because the next ZkCluster with this name may reuse the disks that hold its
+ * data.
  */
 async function abandon(
   ports: ApplicationPorts,
@@ -180,8 +181,8 @@ async function serve(
   try {
     const done: boolean[] = []
     if (isWritable && (cluster.spec.auth ?? secret) !== undefined) {
-      // Don't remove users if they can't be listed. Also keep them after spec.auth was removed, as
-      // long as members may still require a login.
+      // Keep the existing logins if the ZkUsers can't be listed. Also keep them after `spec.auth`
+      // was removed, for as long as some members may still require a login.
       const isLeaving = cluster.spec.auth === undefined && members.some(({ auth }) => auth)
       const wanted =
         isRefused || isLeaving ? logins.users : users.flatMap(({ login }) => login ?? [])

@@ -16,7 +16,10 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
   BackupHealthy: 'False',
 }
 
-/** The only reason that gets no event. An election is over before an administrator could react. */
+/**
+ * Conditions with this reason cause no event, because an election is over before an administrator
+ * could react.
+ */
 const SHORT = 'Electing'
 
 /**
@@ -53,8 +56,9 @@ export function announcements(
 }
 
 /**
- * Returns a warning if a restore found no data. Even a first start gets it, because the operator
- * can't tell a new, empty archive from a mistyped destination.
+ * Returns a warning if a restore found no data. The warning also appears when a new cluster starts
+ * for the first time, because the operator can't tell a new, empty archive from a mistyped
+ * destination.
  */
 export function restoreAnnouncements(
   now: ZkClusterStatus,

@@ -85,8 +85,9 @@ export async function refuseRequests(
 }
 
 /**
- * Writes the status of exactly the ZkBackup that was observed. If it has been recreated with the
- * same name, the new ZkBackup needs a newer copy and must not get this status.
+ * Writes the status of a ZkBackup, unless the ZkBackup has been deleted and recreated since it was
+ * observed. A recreated ZkBackup asks for a newer copy of the data, so it must not get the old
+ * one's status.
  */
 async function writeBackupStatus(
   kube: KubeApi,
@@ -95,7 +96,8 @@ async function writeBackupStatus(
   copy: ZkBackupStatus,
   nowMs: number,
 ): Promise<void> {
-  // Helm 4 and Flux wait only for a condition with the name Ready.
+  // Also write a condition named Ready, because that is the only condition that Helm 4 and Flux
+  // wait for.
   const findings = new Map([
     ['Complete', finding],
     ['Ready', finding],

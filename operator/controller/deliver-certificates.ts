@@ -11,8 +11,8 @@ import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 
 /**
- * How long the annotation keeps one value. Every change of a pod triggers another reconciliation,
- * so a new value each time would cause a loop.
+ * The annotation's value changes at most this often. Every change of a pod triggers another
+ * reconciliation, so writing a new value in each reconciliation would cause an endless loop.
  */
 const REPEAT_MS = 5000
 

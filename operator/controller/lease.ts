@@ -32,7 +32,10 @@ export class Lease {
   readonly #options: LeaseOptions
   #alarm: Alarm | undefined
   #isHeld = false
-  /** Fires before other operators may consider our lease expired. */
+  /**
+   * The timer that makes us stop acting if the lease isn't renewed. It fires before other operators
+   * may consider our lease expired.
+   */
   #end: Alarm | undefined
   /** The resource version of the holder's last renewal, and when we first saw it. */
   #seen: { readonly renewal: string; readonly sinceMs: number } | undefined

@@ -1,7 +1,8 @@
 /**
  * A work queue of cluster names. Each name is queued at most once, and failed names back off. Only
- * one worker handles a name at a time; a name added meanwhile is queued again afterwards. Settled
- * clusters take at most every other turn, so that they do not delay clusters with work to do.
+ * one worker handles a name at a time; a name added meanwhile is queued again afterwards. While
+ * clusters with work to do are waiting, settled clusters get at most every second reconciliation,
+ * so that they do not hold up that work.
  */
 
 import { backoffMs } from '../../lib/base/backoff.ts'

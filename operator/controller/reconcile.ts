@@ -35,7 +35,10 @@ export interface Controller extends StatusWriter {
   readonly ports: ActPorts
   readonly settings: OperatorSettings
   readonly log: Log
-  /** When all objects were last applied, by cluster. After a restart they are applied once more. */
+  /**
+   * When the operator last applied all objects of each cluster. This is lost when the operator
+   * restarts, so it then applies them once more.
+   */
   readonly refreshed: Map<string, number>
   /** Called when a cluster no longer exists and no worker handles it. */
   readonly onGone?: (namespace: string, cluster: string) => void
@@ -54,9 +57,9 @@ export interface Controller extends StatusWriter {
 const REFRESH_MS = 600_000
 
 /**
- * The pause before a cluster is checked again: after a change, while waiting, and at rest. A
- * cluster is at rest if it is settled or needs an administrator. That can last for weeks, so this
- * pause is long.
+ * The pause before a cluster is reconciled again: after a change (`change`), while a step is
+ * waiting (`wait`), and if the cluster is settled or needs an administrator (`rest`). The last
+ * state can last for weeks, so its pause is long.
  */
 const AGAIN_MS = { change: 100, wait: 2000, rest: 20_000 } as const
 
@@ -90,7 +93,8 @@ export async function reconcile(
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
   const observed = await observeSameNamed(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
-  // Skip the refresh if a step was refused, because applying everything would be refused too.
+  // Don't apply all objects again (`refresh`) if a step was refused, because that would be refused
+  // too.
   const isIdle = !isChange(decided.step) && failure === undefined
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) failure = await refresh(controller, observed, decided)
@@ -108,7 +112,8 @@ export async function reconcile(
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
     // Close client connections only after the status has recorded this round of rebalancing. The
-    // status counts the rounds, so unrecorded rounds could go on without limit.
+    // limit on the number of rounds relies on the count in the status, so rounds that aren't
+    // recorded could go on forever.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
       hasNewLimits = status.room !== observed.cluster.status.room
       await shedClients(
@@ -221,9 +226,10 @@ function isAtRest({ step }: Plan): boolean {
 }
 
 /**
- * The maximum age of an observation on which the operator may base a member's restart. A node drain
- * may have evicted another voter in the meantime, which the check of the restarted pod's uid
- * wouldn't notice. Waiting for unreachable members can take up to nine of these seconds.
+ * The operator restarts a member only if the observation behind that decision is at most this old.
+ * In the meantime, a node drain may have evicted another voter, and checking the uid of the pod to
+ * restart wouldn't reveal that. The limit leaves room for an observation that spends up to nine
+ * seconds waiting for unreachable members.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
@@ -266,7 +272,8 @@ async function tryToAct(
 
 /**
  * Periodically applies all objects again, to undo edits of fields that the operator owns. No other
- * code compares those fields, and the API server writes nothing if nothing has changed.
+ * code would notice such edits. Applying is cheap, because the API server writes nothing if nothing
+ * has changed.
  *
  * This also runs while the operator is waiting for a member, because an edited template may be the
  * reason why the member doesn't start. If Kubernetes now refuses an object that it once accepted,
@@ -284,7 +291,7 @@ async function refresh(
   controller.refreshed.set(key, before ?? nowMs)
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
   const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
-  // The rules take care of missing or outdated objects.
+  // Don't refresh while objects are missing or outdated, because the planner's rules apply those.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
     return undefined
   try {

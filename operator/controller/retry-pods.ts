@@ -30,8 +30,9 @@ export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promi
 }
 
 /**
- * Whether a missing pod may have been refused. Kubernetes stops reporting repeated refusals, so it
- * is enough that the set had a refusal earlier and still lacks a pod.
+ * Whether Kubernetes may be refusing to create a pod of this StatefulSet. After a while it stops
+ * reporting repeated refusals. So the result is also true if the StatefulSet had a refusal earlier
+ * and still lacks a pod.
  */
 function mayBeRefused(observed: Observed, set: ObservedStatefulSet): boolean {
   if (refusedPod(observed, set) !== undefined) return true

@@ -35,9 +35,9 @@ export interface StatusWriter {
 }
 
 /**
- * How often the status is written if only zxids, lags and connection counts have changed, which
- * happens with every client write. The status may show values of this age, plus the time between
- * two reconciliations.
+ * Zxids, lags and connection counts change all the time. If nothing else has changed, the status is
+ * written only this often. Those figures can therefore be out of date by this long, plus the time
+ * between two reconciliations.
  */
 const FIGURES_MS = 60_000
 
@@ -186,9 +186,10 @@ async function announce(
 
 /**
  * Builds a status update that applies only to the ZkCluster that was observed. A user may have
- * recreated the ZkCluster since. If the new one got `initialized: true` from its predecessor, none
- * of its members would ever start. The update carries the resource version, because the API server
- * ignores a uid in a status update.
+ * recreated the ZkCluster since. If the new ZkCluster got `initialized: true` from its predecessor,
+ * its members wouldn't be allowed to start with empty disks, so none would ever start. The update
+ * identifies the ZkCluster by its resource version, because the API server ignores a uid in a
+ * status update.
  */
 function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
   const { name, namespace, resourceVersion } = meta

@@ -12,8 +12,8 @@ function termOf(selector: Labels): Json {
 }
 
 /**
- * The affinity of a pod. If the user gives a pod anti-affinity, it replaces our preferred rule. Our
- * required rule is always added.
+ * Builds the affinity of a pod. If `separateNodes` only prefers separate nodes, a pod anti-affinity
+ * from the user replaces ours. If it requires them, our rule is always added to the user's.
  */
 export function affinityOf(
   { separateNodes, affinity }: Placement,

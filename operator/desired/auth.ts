@@ -1,6 +1,6 @@
 /**
- * The part of pods and of their configuration for `spec.auth`. The passwords are in a Secret that
- * operator/applications writes, and that members re-read.
+ * The parts of the pods and of zoo.cfg that implement `spec.auth`. The passwords are in a Secret,
+ * which the code in operator/applications writes. Members re-read that Secret while they run.
  */
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { Part } from '../api/manifest.ts'
@@ -40,8 +40,9 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
     'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
     letAnySaslUserDoX: anySaslUser(spec),
     enforceQuota: spec.config['enforceQuota'] ?? 'true',
-    // Unlike sessionRequireClientSASLAuth, these keys still let the operator in as the super user.
-    // The scheme `digest` isn't listed, because it would accept any name with any password.
+    // Require a login with these keys and not with sessionRequireClientSASLAuth, which would lock
+    // out the operator's super user. The scheme `digest` isn't listed, because it would accept any
+    // name with any password.
     ...(spec.auth?.required === true && {
       'enforce.auth.enabled': 'true',
       'enforce.auth.schemes': 'sasl,super',
@@ -54,9 +55,9 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
 }
 
 /**
- * The zoo.cfg keys for passwords, which the archiver needs too. They turn off FIPS mode, which
- * would also make members check host names in each other's certificates. The certificates may lack
- * those names, so `keepsTls` keeps that check off.
+ * The zoo.cfg keys for passwords, which the archiver needs too. They turn off FIPS mode. As a side
+ * effect, members would start to check the host names in each other's certificates, and the
+ * certificates may lack those names. So if `keepsTls` is true, that check is turned off explicitly.
  */
 export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   return {

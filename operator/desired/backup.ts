@@ -30,8 +30,8 @@ import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
 /**
- * The key in the operator's Secret whose value authorises requests for copies. That value isn't the
- * password.
+ * The key, in the operator's Secret, of the token with which the operator asks the archiver for a
+ * copy of the data. The token isn't the operator's password.
  */
 export const TOKEN_KEY = 'server-jvmflags'
 
@@ -71,7 +71,8 @@ function accessTo(place: BackupDestination): Access {
     ? { secretKeyRef: { name: place.proxySecretName, key: 'url' } }
     : place.proxy
   const variables = {
-    // AWS_ENDPOINT_URL would also apply to STS.
+    // Use the variable that is specific to S3, because AWS_ENDPOINT_URL would also redirect
+    // requests to STS.
     AWS_ENDPOINT_URL_S3: place.endpoint,
     AWS_ENDPOINT_URL_STS: place.stsEndpoint,
     AWS_REGION: place.region,
@@ -111,9 +112,10 @@ function accessTo(place: BackupDestination): Access {
 }
 
 /**
- * The variable that names the cluster which owns the archive. It omits the uid, so that the same
- * manifest still owns its archive after the Kubernetes cluster has been lost and rebuilt. It is a
- * variable because an older image would reject an unknown command-line option.
+ * The environment variable that tells the archiver which cluster owns the archive. The value omits
+ * the ZkCluster's uid, so that a ZkCluster that is recreated from the same manifest still owns its
+ * archive, even after the whole Kubernetes cluster was rebuilt. We use a variable because an older
+ * image would reject an unknown command-line option.
  */
 function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
   return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
@@ -252,8 +254,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
   const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
-  // The super user may use the plaintext port even when clients must use TLS, but only the headless
-  // Service exposes that port then.
+  // The super user may use the plaintext port even when clients must use TLS. In that case only the
+  // headless Service exposes the port, so connect through that Service.
   const service = clientPorts(spec).includes('client') ? names.client : names.headless
   const container = {
     name: 'archiver',
@@ -309,7 +311,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   }
   const replicas =
     input.facts.isStopped === true || input.facts.isArchiverDisplaced === true ? 0 : 1
-  // Use Recreate, because a claim may allow only one pod.
+  // Stop the old pod before starting the new one (Recreate), because the archive's claim may be
+  // mountable by only one pod at a time.
   const body = { replicas, strategy: { type: 'Recreate' }, revisionHistoryLimit: 0 }
   return [
     account(input, backup.destination),
@@ -339,8 +342,8 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   if (restore === undefined || source === undefined) return undefined
   const { location, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
-  // A cluster that restores from its own backup destination finds nothing there when it is created
-  // for the first time.
+  // If a cluster restores the newest data from its own backup destination, allow the archive to be
+  // empty. It always is when the cluster is created for the first time.
   const mayBeEmpty = !isFixed(restore) && restore.source === undefined
   const args = [
     'restore',

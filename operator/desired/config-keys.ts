@@ -45,8 +45,8 @@ export function isSameFrame(a: string, b: string): boolean {
 }
 
 /**
- * The keys that the operator sets. They include client keys for TLS, which may also appear in
- * `spec.config`.
+ * The keys that the operator sets. They include the keys that start with `client.`, which the
+ * operator sets for TLS but which users may also put into `spec.config`.
  */
 const OF_OPERATOR: readonly string[] = [...REFUSED_CONFIG_KEYS, 'client.']
 

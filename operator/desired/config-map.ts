@@ -12,10 +12,10 @@ import { connectPort } from './tls.ts'
 import { hotSettings, zooCfg } from './zoo-cfg.ts'
 
 /**
- * The ConfigMap with zoo.cfg. A changed configuration is a new object, so running members never see
- * half of a change. The current ConfigMap is kept if the only differences are lines that members
- * ignore. It is also kept if members would reject the new file, because the first member to restart
- * wouldn't come back.
+ * The ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so running
+ * members never see a partial change. The current ConfigMap is kept if the only differences are
+ * lines that members ignore. It is also kept if members would reject the new file, because the
+ * first member to restart wouldn't come back.
  */
 export function configMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input

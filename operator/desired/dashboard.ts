@@ -49,7 +49,8 @@ export function dashboardService(input: DesiredInput): Manifest | undefined {
   const body = {
     type,
     selector: servingSelector(meta.name),
-    // Without a quorum no member is ready, which is exactly when people need the dashboard.
+    // Include unready members. Without a quorum no member is ready, and that is exactly when people
+    // need the dashboard.
     publishNotReadyAddresses: true,
     ...rest,
     ports: [{ ...port, ...defined({ nodePort }) }],

@@ -97,8 +97,8 @@ export function desire(input: DesiredInput): Desired {
 }
 
 /**
- * The cluster's own ServiceAccount. None is created if the spec names an existing account, because
- * that account may have the same name as ours.
+ * Builds the cluster's own ServiceAccount, unless the spec names an existing account. The user's
+ * account may have the same name as ours, and must not be overwritten.
  */
 function ownAccount(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster

@@ -37,9 +37,10 @@ export function allowedAway(maxUnavailable: string, observers: number): number {
 export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
-    // Use a number, because Kubernetes would round a percentage up, whereas the operator rounds
-    // down for its own restarts. Observers that are waiting for room are added, because they would
-    // otherwise use up the budget and block every drain and rollout.
+    // Give the budget a number and not a percentage, because Kubernetes rounds percentages up,
+    // whereas the operator rounds down for its own restarts. Raise the number by the observers that
+    // are waiting for room, because they would otherwise use up the budget and block every drain
+    // and rollout.
     maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
     // Unhealthy observers may always be evicted, because they hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',

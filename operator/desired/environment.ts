@@ -15,15 +15,18 @@ interface EnvironmentInput {
 }
 
 /**
- * The variables with Java flags, in the order in which members read them. The last of several equal
- * flags wins.
+ * The environment variables with Java flags, in the order in which members read them. If a flag is
+ * set more than once, the last value wins.
  */
 const FLAGS: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS']
 
 /** The variable that members read after those in FLAGS. */
 const LAST_FLAGS = '_JAVA_OPTIONS'
 
-/** The variable with the operator's flags, if other flags are added to them. */
+/**
+ * A helper variable that holds the operator's Java flags when they have to be merged with the
+ * user's flags.
+ */
 const OWN_FLAGS = `${OWN_VARIABLES}JVMFLAGS`
 
 export function environment(pod: EnvironmentInput): readonly Part[] {
@@ -31,8 +34,9 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const isEphemeral = spec.storage.ephemeral || !pod.isVoter
   const given = spec.pod.env ?? []
   const merged = given.filter(needsMerging)
-  // The operator can't see which flags `envFrom` sets. Those flags must still apply, but the
-  // operator's must win, so the operator's go into the variable that members read last.
+  // `envFrom` may set Java flags that the operator can't see. Those flags must still apply, but
+  // must not override the operator's. So the operator's flags go into the variable that members
+  // read last.
   const hasUnseen = spec.pod.envFrom !== undefined && !given.some(({ name }) => name === LAST_FLAGS)
   const variable = hasUnseen ? LAST_FLAGS : FLAGS[0]
   const hasServerFlags = merged.some(({ name }) => name === variable)
@@ -60,9 +64,10 @@ function ownFlags(cluster: string): Part {
 }
 
 /**
- * Whether the operator must merge its own flags into a user's variable, because the variable would
- * replace them or may set another super user digest. A literal JVMFLAGS without a digest is left
- * alone, because changing the template would restart the members.
+ * Whether the operator must merge its own flags into a variable that the user has set. That is
+ * needed if the user's variable would replace the operator's flags, or might set a different super
+ * user digest. JVMFLAGS with a literal value and no digest is left alone, because merging would
+ * change the pod template and restart the members.
  */
 function needsMerging({ name, value }: Part): boolean {
   if (name === FLAGS[0]) return true

@@ -1,6 +1,6 @@
 /**
- * Labels and annotations. They are part of the API, because the selector of a StatefulSet cannot
- * change, and claims keep the labels that they were created with.
+ * Labels and annotations. Their names must stay the same across versions, because the selector of a
+ * StatefulSet cannot change, and claims keep the labels that they were created with.
  */
 import type { Labels } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
@@ -35,11 +35,14 @@ export const Annotation = {
   leftAt: 'zkcluster.dev/left-at',
   /** On a claim that was restored from a snapshot: uid of the ZkCluster that asked for it. */
   restored: 'zkcluster.dev/restored',
-  /** On a claim that a backup fills: hash of `spec.restore`. */
+  /** On a claim into which a backup is restored: the hash of `spec.restore`. */
   restoredFrom: 'zkcluster.dev/restored-from',
   /** On a claim: the size that the operator last requested, and when. */
   askedFor: 'zkcluster.dev/asked-for',
-  /** On a claim: the size for which a pod was restarted, and the uid of that pod. */
+  /**
+   * On a claim: records that its pod was restarted so that the file system could grow. The value
+   * has the requested size and the uid of that pod.
+   */
   restartedFor: 'zkcluster.dev/restarted-for',
   /**
    * Marks a claim whose voter is being moved to new claims. The value lists the target
@@ -54,7 +57,10 @@ export const Annotation = {
   applied: 'zkcluster.dev/applied',
   /** On kinds with a generation: the generation after the operator last applied the object. */
   generation: 'zkcluster.dev/generation',
-  /** When the operator last made a StatefulSet retry to create pods, or a pod re-read Secrets. */
+  /**
+   * A timestamp that the operator changes to prompt Kubernetes to act. On a StatefulSet, it causes
+   * another attempt to create missing pods. On a pod, it makes the kubelet update mounted Secrets.
+   */
   touchedAt: 'zkcluster.dev/nudged-at',
   /** On a pod: when a restart of the whole cluster was last requested. */
   restartAsked: 'zkcluster.dev/restarted-at',
@@ -152,9 +158,10 @@ export function commonLabels(cluster: string): Labels {
 }
 
 /**
- * The labels of `spec.labels`, except for keys that the operator uses. Users must not add those
- * keys even to objects that lack them. `guardPods` protects the CA's Secret only because it lacks a
- * label, and Argo CD prunes claims that have an instance label.
+ * Returns the labels of `spec.labels`, without the keys that the operator uses itself. Those keys
+ * are dropped even for objects on which the operator doesn't set them, because their absence can
+ * matter. For example, `guardPods` protects the CA's Secret only because that Secret lacks the
+ * cluster's label, and Argo CD would prune claims that had an instance label.
  */
 export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Labels {
   const own = commonLabels('')

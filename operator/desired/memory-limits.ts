@@ -21,7 +21,8 @@ interface SetSpec {
 
 /**
  * Returns why the pods of this StatefulSet couldn't start, or undefined if their memory limits are
- * large enough. Kubernetes accepts any limit, and the first restarted member would stay down.
+ * large enough. The operator has to check this, because Kubernetes accepts any limit, and the first
+ * member to restart with it would stay down.
  */
 export function littleMemory(set: Manifest): string | undefined {
   const { initContainers = [], containers = [] } = (set['spec'] as SetSpec).template.spec

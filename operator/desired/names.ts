@@ -11,8 +11,8 @@ import type { DesiredInput } from './settings.ts'
 export const FIELD_MANAGER = 'zkcluster-operator'
 
 /**
- * The field manager that preserves fields which the operator no longer manages, until another
- * client writes them.
+ * The name of a second field manager for server-side apply. When the operator stops setting a
+ * field, this manager takes the field over, so that its value stays until another client writes it.
  */
 export const KEEPING_MANAGER = 'zkcluster-operator-kept'
 
@@ -111,7 +111,9 @@ export function clientHost({ cluster: { meta }, settings }: Place): string {
   return `${names.client(meta.name)}.${meta.namespace}.svc.${settings.clusterDomain}`
 }
 
-/** The DNS domain of the members' pods. Their names stay the same when their addresses change. */
+/**
+ * The DNS domain of the members' pods. A pod's DNS name stays the same when its IP address changes.
+ */
 export function memberDomain({ cluster: { meta }, settings }: Place): string {
   return `${names.headless(meta.name)}.${meta.namespace}.svc.${settings.clusterDomain}`
 }

@@ -28,7 +28,10 @@ export interface PodInput {
   readonly configName: string
   readonly firstId: number
   readonly isVoter: boolean
-  /** True if the member keeps its role without being listed in the configuration. */
+  /**
+   * True if the member stays an observer without being listed in the ensemble's configuration
+   * (`membership: Pinned`).
+   */
   readonly isPinned: boolean
   readonly resources: Part
   readonly placement: Placement
@@ -53,8 +56,8 @@ export function podTemplate(pod: PodInput): Part {
           [Annotation.clientTls]: clientTls?.clientAuth,
           [Annotation.plaintext]: clientTls?.plaintext === false ? 'false' : undefined,
           [Annotation.restartAsked]: restartAsked,
-          // Keep this annotation, or the pods would look outdated after their StatefulSet is
-          // recreated.
+          // Copy this annotation, which `kubectl rollout restart` sets, into our template.
+          // Otherwise a recreated StatefulSet would lack it, and its pods would look outdated.
           [Annotation.restartedAt]: pod.input.facts.restartedAt.get(pod.set),
         }),
       },

@@ -82,10 +82,10 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 }
 
 /**
- * The Service of a pool. If the pool may scale to zero, its clients could be left without a member,
- * so the Service selects the same members as the cluster's Service. It does so whatever the pool's
- * current size. If the selector changed with the size, the change would have to reach all nodes
- * before the last observer is drained.
+ * Builds the Service of a pool. A pool that may scale to zero could leave its clients without a
+ * member, so the Service of such a pool selects the same members as the cluster's Service. That
+ * holds even while the pool has observers. A selector that changed with the pool's size would have
+ * to take effect on all nodes before the last observer is drained.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource

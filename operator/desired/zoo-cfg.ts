@@ -43,15 +43,16 @@ const BASE: Readonly<Record<string, string>> = {
   tickTime: String(DEFAULT_TIMES.tickTime),
   initLimit: String(DEFAULT_TIMES.initLimit),
   syncLimit: String(DEFAULT_TIMES.syncLimit),
-  // A pod's address may not exist yet when the member binds, so it retries without limit.
+  // Retry without limit (0) to bind the election port, because the pod's address may not exist yet
+  // when the member starts.
   electionPortBindRetry: '0',
   'autopurge.snapRetainCount': '3',
   'autopurge.purgeInterval': '1',
 }
 
 /**
- * The allowed form of a key. With other characters, such as spaces or line ends, a name could
- * smuggle in a key that the API refuses.
+ * The allowed form of a zoo.cfg key. If spaces or line breaks were allowed, a user could hide a
+ * forbidden key inside the name of another key.
  */
 const PLAIN_NAME = /^[-\w.]+$/
 

@@ -60,7 +60,8 @@ const FORCED = `fieldManager=${FIELD_MANAGER}&force=true`
 
 export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
 /**
- * The API server ends a watch after this time. Until then, it may send nothing if nothing changes.
+ * The API server ends a watch after this time. If no object changes, the watch may be completely
+ * silent until then.
  */
 const WATCH_SECONDS = 300
 /** A watch that is still silent this long after it should have ended counts as dead. */
@@ -115,7 +116,7 @@ export class KubeClient implements KubeApi {
       metadata?: { resourceVersion?: string }
     }
     return {
-      // Items of a list lack their kind.
+      // The API server omits `apiVersion` and `kind` from the items of a list, so add them.
       items: items.map(item => ({ ...item, apiVersion: kind.apiVersion, kind: kind.kind })),
       version: metadata?.resourceVersion ?? '',
     }
@@ -249,7 +250,8 @@ export class KubeClient implements KubeApi {
     for (const item of start.items) onEvent('ADDED', item)
     let { version } = start
     const from = `resourceVersion=${version}&labelSelector=${encodeURIComponent(selector)}`
-    // Bookmarks keep the version of a quiet stream recent enough to continue from.
+    // Ask for bookmarks. They keep our resource version up to date while no object changes, so that
+    // the next watch can continue from it.
     const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${this.#watchSeconds}&${from}`
     const path = collectionOf({ ...kind, namespace }) + query
     const timeoutMs = (this.#watchSeconds + WATCH_GRACE_SECONDS) * 1000

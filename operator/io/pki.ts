@@ -74,7 +74,8 @@ async function create(
   })
   const draft = pki.createCertificate()
   draft.publicKey = pki.publicKeyFromPem(publicKey)
-  // The first byte keeps the number positive, and its encoding minimal.
+  // Start the serial number with the byte 01, so that it is positive and has no leading zero in its
+  // encoding.
   draft.serialNumber = `01${randomBytes(16).toString('hex')}`
   draft.validity.notBefore = new Date(fromMs)
   draft.validity.notAfter = new Date(untilMs)

@@ -45,8 +45,9 @@ export async function reconfigure(
 }
 
 /**
- * Syncs, and ignores a lost connection. A leader that removed itself closes its connections, and
- * may never accept another one. The change is committed nevertheless.
+ * Calls `sync`, and ignores a lost connection. A leader that has removed itself from the ensemble
+ * closes its connections, and may never accept another one. The reconfiguration is committed
+ * nevertheless.
  */
 async function sync(client: ZkClient): Promise<void> {
   const lost = new AbortController()

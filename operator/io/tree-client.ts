@@ -140,7 +140,8 @@ async function reconcileQuota(
     const child = `${folder}/${name}`
     if (!isOwn || !both.includes(child)) await zk.delete(child, { recursive: true })
   }
-  // Members measure the subtree's usage when the second of the two quota znodes is created.
+  // Create both quota znodes. Members measure the subtree's current usage when the second one is
+  // created.
   if (!isOwn) await zk.multi(both.map(each => op.create(each, text, { acl: READ_ONLY })))
   else if ((await zk.getData(limits)).text !== text) await zk.setData(limits, text)
 }

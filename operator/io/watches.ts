@@ -92,8 +92,8 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
           if (edits?.isEdit(type, object) === false) return
           if (source.applicationsOf) options.onApplications(...source.applicationsOf(object))
           const cluster = source.clusterOf?.(object)
-          // Queue deleted clusters too, because a reconciliation may be in progress and the next
-          // one must find the cluster gone.
+          // Queue a cluster even if it was deleted. A reconciliation that is in progress may have
+          // missed the deletion, so another one must follow and find the cluster gone.
           if (cluster !== undefined) onCluster(object.metadata.namespace, cluster)
         },
         signal,

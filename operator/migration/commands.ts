@@ -27,9 +27,9 @@ export function patchCluster({ meta }: ZkCluster, spec: object): string {
 }
 
 /**
- * Builds a Helm command that runs only if the release's chart is ZooKeeper's. Labels don't reveal
- * whether ZooKeeper is a subchart. If it is, an unchecked command would replace or delete the
- * parent release.
+ * Builds a Helm command that first checks that the release's chart is the ZooKeeper chart itself.
+ * ZooKeeper may be a subchart of another application, which labels don't reveal. Without the check,
+ * the command would then replace or delete that application's release.
  */
 function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
   const release = `-n ${quoted(namespace)} ${quoted(name)}`
@@ -166,8 +166,8 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
  */
 export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
   if (layout !== 'pravega') return release && helm(release, 'uninstall')
-  // Remove the finalizer. Pravega's operator, which handles it, has been stopped, and if it ran it
-  // would delete the claims first.
+  // Remove the finalizer ourselves. Pravega's operator would normally remove it, but has been
+  // stopped by now. If that operator were running, it would delete the claims first.
   const metadata = { finalizers: null }
   const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
   return [

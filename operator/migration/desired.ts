@@ -62,8 +62,9 @@ function peerAt(host: string): readonly Part[] {
 }
 
 /**
- * The largest share of a member's data memory that the tree should use. A sixteenth is reserved for
- * watches, and an alert fires at 80 % of the rest.
+ * The largest share of a member's memory for data that the tree should use. A sixteenth of that
+ * memory is reserved for watches, and an alert fires at 80 % of the rest, so the tree should stay
+ * below that point.
  */
 const TREE_SHARE: number = (15 / 16) * 0.8
 const STEP_MIB = 64

@@ -48,8 +48,8 @@ export function nextStep(now: Situation): NextStep | undefined {
   if (wanted === undefined) return undefined
   const old = typeof migration.workload === 'string' ? undefined : migration.workload
   const reached = reachedStage(observed, migration)
-  // Suggest giving up only while an old member leads. Otherwise the new members, which the user
-  // would delete, may have the only copy of the data.
+  // Suggest abandoning the migration only while an old member is the leader. Abandoning it deletes
+  // the new members, and under a new leader they may have the only copy of the data.
   const givesUp =
     wanted === 'Check' && reached === 'Shadow' && servingLeader(observed)?.old !== undefined
   const urgent =
@@ -142,8 +142,9 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
 }
 
 /**
- * Explains an obstacle. It offers no command for accepting it, because that needs the user's
- * judgement. The text of `MemberDown` already explains how to accept it.
+ * Explains an obstacle to the migration. Users can accept an obstacle and continue, but that needs
+ * their judgement, so no ready-made command is offered. The message of the obstacle `MemberDown`
+ * already explains how to accept it.
  */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
@@ -217,9 +218,10 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
 }
 
 /**
- * Returns an environment variable in which a super user can be configured. The Helm release must
- * not set that variable, because Helm would then refuse or undo our change. An existing super user
- * must never be replaced, so the result is undefined if one may exist, even in a Secret.
+ * Chooses an environment variable of the old members in which to configure a super user. It must be
+ * one that the Helm release doesn't set, because Helm would refuse or undo our change. Returns
+ * undefined if the old members may already have a super user, even one from a Secret, because an
+ * existing super user must never be replaced.
  */
 function superUserVariable({ variables }: OldWorkload): string | undefined {
   const mayExist =

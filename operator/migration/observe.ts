@@ -179,12 +179,13 @@ function knownMembership(
 ): Membership | undefined {
   const [newest] = observed.pods
     .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
-    // Ignore configurations that the voters didn't agree to, because a non-voting member may be
-    // following a stray leader.
+    // Ignore configurations that the voters didn't agree to. A non-voting member may have got such
+    // a configuration from a leader that the voters didn't elect.
     .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
-  // Version 0 proves nothing. If reconfig is disabled in the old ensemble, a new member just
-  // reports the list of servers that it started with.
+  // Ignore a configuration with version 0, because it may never have been committed. If reconfig is
+  // disabled in the old ensemble, a new member just reports the list of servers that it started
+  // with.
   const proven = newest?.version === 0n ? undefined : newest
   return observed.committed ?? proven ?? recorded
 }

@@ -63,9 +63,9 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
   const stage = cluster.spec.migrateFrom?.stage
-  // A migration can't begin with these stages. The manifest of a finished migration may be applied
-  // again anywhere, and its `servers` may by now point to the cluster that replaced the old
-  // ensemble.
+  // Refuse to begin a migration at Switch or Finish. A user may apply the manifest of a finished
+  // migration again, anywhere. Its `servers` may by now point to the cluster that replaced the old
+  // ensemble, and that cluster must not be taken over.
   if (stage === 'Switch' || stage === 'Finish') {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
     return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
@@ -127,7 +127,8 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   const members = migration.members.filter(({ id }) => committedMember(observed, id) !== undefined)
   const voting = members.filter(({ id }) => isCommittedVoter(observed, id))
   const joiner = joinerOf(observed)
-  // The repair of a new voter must not depend on old members that no longer vote.
+  // Once no old member votes, let a new voter join without the checks of old members below, so that
+  // they can't hold up its repair.
   if (voting.length === 0 && joiner !== undefined) return join({ ...world, gate: open })
   if (voting.length === 0) {
     if (stage !== 'Finish' || blocked(observed, migration, stage) !== undefined) return undefined
@@ -146,7 +147,7 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   if (joiner !== undefined && dead === undefined) {
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
     if (silent === undefined) return join({ ...world, gate: open })
-    // Later rules deal with a pod that isn't ready.
+    // If the joining pod isn't ready, return no step, so that later rules can deal with that pod.
     const message = `${silent.name} has not shown yet that it reaches ${joiner.name}`
     return joiner.isReady ? wait('MemberSyncing', message) : undefined
   }
@@ -176,7 +177,8 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   const wanted = migration.members.filter(
     ({ id }) => migration.record.oldVoters.includes(id) && !gone.has(id),
   )
-  // If no old voter is left, the ensemble can't do without the new members.
+  // If no old voter is left, a rollback is impossible, because the ensemble can't do without the
+  // new members.
   if (wanted.length === 0)
     return refused('MigrationBlocked', 'no old voter serves for the way back')
   const next = wanted.find(({ id }) => !isCommittedVoter(observed, id))

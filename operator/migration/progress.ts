@@ -23,9 +23,10 @@ export function isAccepted({ cluster }: Observed, name: string): boolean {
 }
 
 /**
- * Returns the old members that aren't serving and that the user has declared gone. `MemberDown`
- * without an id applies only if one old member is down, or all are. Otherwise it could also cover a
- * second member that is merely restarting.
+ * Returns the old members that aren't serving and that the user has declared gone, by accepting the
+ * obstacle `MemberDown`. If the user gave no member id, the declaration applies only if exactly one
+ * old member is down, or all are. Otherwise it could also cover a second member that is merely
+ * restarting.
  */
 export function goneMembers(
   observed: Observed,
@@ -110,7 +111,8 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const message = `Old members have another configuration, and ${splitText(observed)}.`
     yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
   }
-  // Check this only in Shadow. Once votes have moved, stopping halfway would be no safer.
+  // Check whether old members would forget reconfigurations only in the stage Shadow. Once votes
+  // have begun to move, stopping the migration halfway would be no safer than continuing.
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
@@ -125,8 +127,8 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
     return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
   })
-  // A recreated ZkCluster learns of its migration only from its running members, so those may have
-  // started without knowing about the migration.
+  // If the ZkCluster was recreated, the operator learns about the migration only from running
+  // members. Those members may therefore have been started without the settings for a migration.
   const unaware = pods.find(
     ({ id, answer }) => answer?.isServing && !answer.shadow && !isCommittedVoter(observed, id),
   )

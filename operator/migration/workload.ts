@@ -74,7 +74,8 @@ function readLayout(template: JsonObject): OldWorkload['layout'] {
   if (labels[Label.cluster] !== undefined) return 'zkcluster'
   const mounts = listAt(serverContainer(template), 'volumeMounts')
   const paths = mounts.map(mount => textAt(mount, 'mountPath') ?? '')
-  // Bitnami's image ignores its variables if a zoo.cfg is mounted.
+  // Bitnami's image ignores its environment variables if a zoo.cfg is mounted, so such a pod is
+  // treated like one with any other image.
   const usesVariables = !paths.some(path => path.endsWith('/zoo.cfg'))
   return paths.includes('/bitnami/zookeeper') && usesVariables ? 'bitnami' : 'other'
 }

@@ -41,7 +41,8 @@ export async function observeBackupRequests(
 
 /**
  * Observes the backups. `known` holds the cluster's other objects. The ServiceAccount for backups
- * is never deleted, so if `known` lacks it, there is no need to look for an archiver or a restore.
+ * is never deleted. So if `known` lacks that account, the cluster has never had an archiver or a
+ * restore, and there is no need to look for them.
  */
 export async function observeBackups(
   ports: Ports,

@@ -55,7 +55,7 @@ export async function observeStorageClasses(
   return undefined
 }
 
-/** The start time of a resize is in one of these conditions. */
+/** The conditions of a claim from which we read when its resize began. */
 const GROWS = ['FileSystemResizePending', 'Resizing'] as const
 
 /**

@@ -28,17 +28,19 @@ export function judgeLeaders(
       const config = membershipIn(answer?.membership)
       const isStray =
         config !== undefined &&
-        // Our pods never forget their configuration, so a higher version always comes from a
-        // reconfiguration or a recovery. An Apache server that has fallen back to an old
-        // configuration also gives it a higher version, so an old member's version proves nothing.
+        // Decide whether the voters must have agreed to this leader's configuration. Our own
+        // members never forget their configuration, so a higher version always comes from a
+        // reconfiguration or a recovery and can be trusted. An Apache server can fall back to an
+        // old configuration and give it a higher version, so the version of an old ensemble's
+        // member proves nothing.
         (old !== undefined || config.version < lastVersion(cluster)) &&
         !isChosen(cluster, config, members, recorded)
       return { name, config, isStray, voters: config === undefined ? [] : voterIds(config) }
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
   const committed = chosen.length === 1 ? chosen[0]?.config : undefined
-  // If the quorums of two leaders overlap, one of them can't commit anything. That is only a change
-  // of leader, and doesn't count as a split.
+  // Two leaders count as a split only if their quorums don't overlap. If they do overlap, one of
+  // the leaders can't commit anything, and we are merely seeing a change of leader.
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )
@@ -57,12 +59,13 @@ export function isChosen(
   if (recorded === undefined) return true
   const own = votersOf(recorded).filter(voter => !isOldMember(meta, voter))
   const [before, now] = [voterIds(recorded), voterIds(config)]
-  // In the Shadow phase of a migration, the old ensemble may change its members in any way.
+  // Accept any configuration while none of the recorded voters is ours. That is the case in the
+  // stage Shadow of a migration, in which the old ensemble may change its members in any way.
   if (own.length === 0 || before.join() === now.join()) return true
   // The operator changes one vote at a time, and records each change before it makes the next. So
-  // accept a reconfiguration whose quorums overlap with the recorded ones. A version that comes
-  // from a reconfiguration is a transaction's zxid, whereas one from a configuration file has a
-  // counter of 0.
+  // accept a reconfiguration whose quorums overlap with the recorded ones. The version shows
+  // whether there was a reconfiguration: it is then a transaction's zxid, whereas a version from a
+  // configuration file has 0 in the zxid's counter part.
   if (counterOf(config.version as Zxid) > 0 && !haveSeparateQuorums(before, now)) return true
   const following = own.filter(({ id }) => {
     const served = membershipIn(members.find(member => member.id === id)?.answer?.membership)

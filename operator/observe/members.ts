@@ -3,7 +3,10 @@ import { conditionOf, listAt, textAt } from '../api/read.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 
-/** Reads the id of ordinal 0 from a pod or a template. Returns NaN if the pod isn't a member. */
+/**
+ * Reads from a pod or a pod template which member id the first pod (ordinal 0) of its StatefulSet
+ * has. Returns NaN if the pod isn't a member.
+ */
 export function readFirstId(pod: unknown): number {
   const variables = listAt(pod, 'spec', 'containers').flatMap(each => listAt(each, 'env'))
   const variable = variables.find(each => textAt(each, 'name') === 'ZK_POD_FIRST_ID')

@@ -251,7 +251,8 @@ async function observePods(
         isNodeDown: node?.problem !== undefined,
         zone: node?.zone,
         nodeAddress: node?.address,
-        // An unreachable node does not report the state of its containers.
+        // If the pod shows no problem, use its node's problem, because an unreachable node does not
+        // report the state of its containers.
         problem: pod.problem ?? node?.problem,
         answer: answers[i],
       }

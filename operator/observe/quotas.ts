@@ -33,9 +33,9 @@ export async function quotaRefusals(
 }
 
 /**
- * Describes the quota's limits that one more pod would certainly exceed. Uncertain cases are
- * detected only through events: a pod may need more than its containers request, and a quota with
- * scopes may not apply to the pod.
+ * Describes the quota's limits that one more pod would certainly exceed. Two cases can't be decided
+ * here, and are detected only through events: a pod may need more than its containers request, and
+ * a quota with scopes may not apply to the pod.
  */
 export function excessOf(quota: LiveObject, template: unknown): readonly string[] {
   const selectors = listAt(quota, 'spec', 'scopeSelector', 'matchExpressions')

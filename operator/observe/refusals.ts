@@ -33,7 +33,8 @@ export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, 
     if (match === null) continue
     const [all, claim, pod = '', outcome] = match
     const isRefusal = outcome !== 'success'
-    // That a claim was created doesn't tell whether its pod was.
+    // Skip events about a claim that was created successfully, because they don't tell whether the
+    // pod was created too.
     if (!isRefusal && claim !== undefined) continue
     const refusal = isRefusal ? message.slice(all.length).slice(0, MESSAGE_MAX) : undefined
     const atMs = timeOf(event)
@@ -97,7 +98,7 @@ export async function observePending(
     pending.map(async object => {
       const events = await eventsAbout(kube, object)
       const warnings = events.filter(
-        // Scheduling failures are stale once a pod has a node.
+        // Skip scheduling failures, because they are out of date once the pod has a node.
         event =>
           textAt(event, 'type') === 'Warning' && textAt(event, 'reason') !== 'FailedScheduling',
       )

@@ -156,10 +156,11 @@ const SOURCES = ['volumeName', 'dataSource', 'dataSourceRef'] as const
 /**
  * Returns `adopted` if a claim's data comes from outside the cluster.
  *
- * Every claim that was created for a ZkCluster has a voter's role label. A claim that lacks this
- * label comes from elsewhere, and a user has added the cluster's label to it. Its data must be
- * kept, so members with empty disks must not vote next to it. Such a claim may stay unbound until
- * its pod has a node, so it is enough that the claim names a source.
+ * Every claim that was created for a ZkCluster has a voter's role label. A claim without that label
+ * was created elsewhere, and a user has added the cluster's label to it. Its data must be kept, so
+ * members with empty disks must not be allowed to vote and overrule it. Such a claim may stay
+ * unbound until its pod has a node, so it counts as adopted as soon as it names a volume or a data
+ * source.
  */
 function originOf(object: LiveObject): string | undefined {
   if (object.metadata.labels?.[Label.role] !== undefined) return undefined

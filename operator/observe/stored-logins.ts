@@ -10,19 +10,19 @@ export interface Login {
   readonly uid: string
   readonly name: string
   readonly password: string
-  /** The first revision with this password. */
+  /** The revision of the logins in which this password first appeared. */
   readonly since: number
   readonly previous?: string | undefined
   /** The user's subtrees, separated by commas. Absent if the user isn't confined. */
   readonly subtrees?: string | undefined
-  /** The first revision with this value of `subtrees`. */
+  /** The revision of the logins in which this value of `subtrees` first appeared. */
   readonly subtreesSince?: number
 }
 
 export interface Logins {
   /**
-   * The revision that members report. It is the time of the last change, so it keeps increasing
-   * even if the Secret is recreated.
+   * The version number of the logins, which members report once they have loaded them. It is the
+   * time of the last change, so it keeps increasing even if the Secret is recreated.
    */
   readonly revision: number
   readonly placeholder: string

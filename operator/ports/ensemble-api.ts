@@ -33,7 +33,7 @@ export interface MemberLoad {
   /** The part of `utilizationPercent` that writes cause. */
   readonly writePercent: number
   readonly readsPerSecond: number
-  /** The share of the requests that came from one connection. */
+  /** The percentage of the requests that came from the busiest connection. */
   readonly busiestClientPercent: number
   /** Connections whose sessions own ephemeral znodes. */
   readonly ephemeralOwners: number
@@ -122,7 +122,7 @@ export interface MemberAnswer {
 
 /** What a new member has seen of the old ensemble since its process started. */
 export interface ShadowAnswer {
-  /** The members that have opened a connection to the new member. */
+  /** The ids of the members that have opened a connection to the new member. */
   readonly calledBy: readonly PeerId[]
   readonly hasComparedDigests: boolean
   readonly digestMismatches: number

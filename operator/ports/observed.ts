@@ -31,7 +31,10 @@ export interface ObservedObject {
   readonly applied: string | undefined
   /** Whether the spec was edited after the operator last applied it. Undefined if unknown. */
   readonly isEdited: boolean | undefined
-  /** The number of changes to its spec, or undefined if its kind has no such counter. */
+  /**
+   * The object's `metadata.generation`, which counts the changes of its spec. Undefined if its kind
+   * has no generation.
+   */
   readonly generation: number | undefined
   /** True if `helm uninstall` would leave the object in place. */
   readonly isKeptByHelm?: boolean
@@ -162,8 +165,8 @@ export interface ObservedPod extends PodSetup {
   /** The member's answer, or undefined if it doesn't answer. */
   readonly answer: MemberAnswer | undefined
   /**
-   * What the member's disk holds. The operator asks only voters, and only if there is no leader,
-   * the ensemble has split, or a member refuses to join.
+   * What the member's disk holds. The operator asks only voters for this, and only in three cases:
+   * there is no leader, the ensemble has split, or a member refuses to join.
    */
   readonly disk?: DiskAnswer | undefined
   readonly old?: undefined
@@ -209,7 +212,10 @@ export interface ObservedClaim extends ClaimSettings {
    */
   readonly restoredFrom: string | undefined
   readonly isDeleting: boolean
-  /** Since when the volume has been larger than its file system, or undefined if it isn't. */
+  /**
+   * The time since which the file system has been waiting to grow to the volume's new size, or
+   * undefined if it isn't waiting.
+   */
   readonly resizePendingSinceMs: number | undefined
   /** Why the volume doesn't grow, if its driver has reported an error. */
   readonly growthError: string | undefined
@@ -314,7 +320,10 @@ export interface ObservedMigration {
   readonly workload: OldWorkload | 'unknown' | 'machines'
   /** The old members that the configuration lists. */
   readonly members: readonly OldMember[]
-  /** The `server.N=` lines that are known even without a leader, or '' if there are none. */
+  /**
+   * The `server.N=` lines of the newest configuration that the operator knows, which is available
+   * even without a leader. It is '' if no configuration is known.
+   */
   readonly knownList: string
 }
 
@@ -329,7 +338,10 @@ export interface ObservedPredecessor {
   readonly maxBufferFlag: string | undefined
   /** The id of the user that the StatefulSet's servers run as. */
   readonly user: number
-  /** A claim whose volume ignores `fsGroup`, if one is known. */
+  /**
+   * The name of a claim whose volume ignores `fsGroup`, so that its files keep their owner.
+   * Undefined if no such claim is known.
+   */
   readonly claimWithFixedOwner: string | undefined
 }
 
@@ -384,18 +396,21 @@ export interface Observed {
   /** The list of servers that members start with, as the ConfigMap currently has it. */
   readonly startList: string | undefined
   readonly firstStartUntil: number | undefined
-  /** Uids of the claims that the ConfigMap lists as inherited. */
+  /**
+   * The uids of the claims that existed before this ZkCluster, as the ensemble's ConfigMap lists
+   * them.
+   */
   readonly inherited: ReadonlySet<string>
   /** zoo.cfg in the ConfigMap that new voters mount. */
   readonly zooCfg?: string | undefined
   /**
-   * The configuration that the leader has committed. Undefined unless there is exactly one leader,
-   * not counting stray ones (see `SplitLeader.isStray`).
+   * The configuration that the leader has committed. Undefined unless there is exactly one leader.
+   * Leaders that the voters didn't elect don't count (see `SplitLeader.isStray`).
    */
   readonly committed: Membership | undefined
   /**
-   * The leaders of a split ensemble. Present only if two leaders can both commit writes, a stray
-   * leader serves clients, or a member reports a split.
+   * The leaders of a split ensemble. Present only if two leaders can both commit writes, if a
+   * leader that the voters didn't elect serves clients, or if a member reports a split.
    */
   readonly split?: readonly SplitLeader[] | undefined
 }

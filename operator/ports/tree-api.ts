@@ -4,7 +4,7 @@ import type { Credentials } from './ensemble-api.ts'
 export interface Grant {
   readonly scheme: string
   readonly id: string
-  /** A sum of Perms. */
+  /** The permissions, as a bit mask of `Perms`. */
   readonly perms: number
 }
 
@@ -31,8 +31,8 @@ export class TreeError extends Error {
 }
 
 /**
- * A session with the leader. Every call can be repeated, writes only what differs, and reports
- * failures as TreeError.
+ * A session with the leader. All of its methods are safe to repeat, write only what has to change,
+ * and report failures as TreeError.
  */
 export interface TreeSession {
   /** Creates the znode if necessary, and gives it this ACL. */
