@@ -40,7 +40,7 @@ export interface ClusterMember {
   readonly zxid: string | null
   readonly behind: number | null
   readonly connections: number | null
-  /** Why the member does not trust its disk. */
+  /** Why the member refuses to serve with the data on its disk, or null if it doesn't refuse. */
   readonly refusal: string | null
   /** True if the member itself answered. Otherwise the values come from the operator. */
   readonly isAsked: boolean
@@ -53,7 +53,7 @@ export interface ClusterStatus {
   readonly members: readonly ClusterMember[]
   readonly conditions: readonly ClusterCondition[]
   readonly hasQuorum: boolean
-  /** Why members could not be asked. */
+  /** Why some members could not be queried, or null if there was no such problem. */
   readonly gap: string | null
 }
 

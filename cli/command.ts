@@ -55,8 +55,8 @@ export interface Result {
   /** The text to print, without its final newline. If it is undefined, nothing is printed. */
   readonly text?: string | undefined
   /**
-   * The raw value that `text` shows, for files and programs. `isExact` says that the user wants
-   * only these bytes.
+   * The raw bytes of the znode data that `text` shows, for output to a file or another program. If
+   * `isExact` is true, the user has asked for these bytes with nothing added.
    */
   readonly value?: { readonly bytes: Uint8Array; readonly isExact: boolean } | undefined
   /** The value that `--json` prints. */

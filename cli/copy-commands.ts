@@ -16,8 +16,9 @@ import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
 /**
- * The default for `--counters`: by how much a copy may raise a sequence counter. Each step creates
- * and deletes a znode, so this many steps take minutes.
+ * The default for `--counters`, which limits by how much a copy may raise a znode's sequence
+ * counter. Raising a counter by 1 takes one create and one delete, so raising it by this much takes
+ * minutes.
  */
 export const STEPS_MAX = '10000000'
 
@@ -85,9 +86,9 @@ function checked(path: string): string {
 }
 
 /**
- * Refuses a copy that would put the source's children directly into `/`. The second path of `cp`
- * names the copy itself, but users of the shell's `cp` expect that path to be the folder to copy
- * into.
+ * Refuses a copy that would put the source's children directly into `/`. That is probably a
+ * mistake: in `zk cp`, the second path is the path of the copy itself, whereas the Unix `cp` treats
+ * it as the folder to copy into.
  */
 function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return
@@ -124,8 +125,9 @@ async function copy(given: CommandArgs, world: World): Promise<Result> {
 }
 
 /**
- * Moves a subtree within one ensemble. Moving to another address isn't allowed, because that
- * address could belong to the same ensemble. Deleting the source would then delete the only copy.
+ * Moves a subtree within one ensemble. A destination on other servers isn't allowed, because those
+ * servers could belong to the same ensemble. Source and destination could then be the same znodes,
+ * and deleting the source would delete the only copy.
  */
 async function move(given: CommandArgs, world: World): Promise<Result> {
   const { zk } = world

@@ -46,7 +46,10 @@ const MOSTLY = 0.9
 /** Longer paths are shortened in the middle. */
 const PATH_MAX_LENGTH = 300
 
-/** The table row that represents a subtree so far. The row of an ancestor may still replace it. */
+/**
+ * The table row that currently stands for a subtree. It isn't final, because the table may list an
+ * ancestor of the subtree instead.
+ */
 interface Candidate {
   readonly row: Row
   /** The size of the whole subtree. */
@@ -61,7 +64,9 @@ interface Candidate {
 interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
   readonly level: number
   readonly children: number
-  /** The candidate of the largest child that has children. */
+  /**
+   * The candidate row of this znode's largest child. Children that are leaves aren't considered.
+   */
   largest?: Candidate
 }
 

@@ -34,7 +34,8 @@ export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
 
 /**
  * Whether the leader enforces hard limits; undefined if this user cannot find out. No request
- * reports `enforceQuota`, so this tries a create against a temporary quota of 0 znodes.
+ * reports the setting `enforceQuota`. So this function sets up a temporary quota of 0 znodes, and
+ * tests whether the leader refuses a create below it.
  */
 export async function isQuotaEnforced(zk: ZkClient): Promise<boolean | undefined> {
   const root = zk.withChroot('')

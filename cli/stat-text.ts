@@ -1,4 +1,4 @@
-/** The eleven lines of `get -s`, and the same values as JSON. */
+/** Formats a znode's stat as the eleven lines that `get -s` prints, or as JSON. */
 import { hex } from '../lib/wire/ids.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 
@@ -10,7 +10,10 @@ export function statText(stat: Stat, dateText: (wallMs: number) => string): stri
   return lines.join('\n')
 }
 
-/** 64-bit numbers are strings, because many JSON parsers lose precision. */
+/**
+ * Converts a stat to JSON. The 64-bit numbers become strings, because many JSON parsers would round
+ * them.
+ */
 export function statJson(
   stat: Stat,
   timeOf: typeof timeJson = timeJson,

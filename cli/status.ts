@@ -11,8 +11,8 @@ interface ReportSource {
   /** `host:port`. Members on one machine have different ports. */
   readonly admin: string
   /**
-   * The member id that the AdminServer reports. With a wrong --admin-port, this may be the id of
-   * another member.
+   * The member id that the AdminServer reports. If --admin-port is wrong, a different member than
+   * the intended one may have answered, and this id shows that.
    */
   readonly id?: number | undefined
 }
@@ -59,7 +59,7 @@ export interface MemberReplies {
   readonly failure?: string | undefined
   readonly refusal?: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
-  /** What the member refuses for lack of memory. */
+  /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /** Set if the member has detected a second ensemble. */
@@ -89,7 +89,7 @@ export interface MemberStatus {
   readonly version?: string | undefined
   readonly refusal: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
-  /** What the member refuses for lack of memory. */
+  /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /**
@@ -171,8 +171,8 @@ export interface StatusContext {
   /** True if the ensemble has a hierarchical quorum, so that a simple majority doesn't apply. */
   readonly hasGroups?: boolean | undefined
   /**
-   * Why there may be more members than those that were asked. Their answers then do not show
-   * whether there is a quorum.
+   * Set if the ensemble may have more members than those that were asked, and says why. In that
+   * case, the answers don't show whether there is a quorum.
    */
   readonly gap?: string | undefined
   /**
@@ -190,7 +190,8 @@ export function judge(
   const split = splitOf(answers)
   const isUnasked = answers.some(({ failure }) => failure === UNLOCATED)
   const gap = givenGap ?? (isUnasked ? UNLOCATED_GAP : undefined)
-  // After a split, the members have different histories, whose zxids cannot be compared.
+  // If the members have split into two ensembles, don't compute how far each is behind the leader.
+  // Their histories differ, so their zxids can't be compared.
   const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
     const { disk, id, memory, server, isVoter, refusal, srvr, unchecked } = answer
@@ -200,8 +201,9 @@ export function judge(
     return {
       id,
       server,
-      // Trust the leader's list of voters over the role. A voter that has promised a later epoch
-      // than the leader's runs as an observer, but votes as soon as it is needed.
+      // Trust the leader's list of voters over the role that the member reports. A voter that has
+      // accepted a later epoch than the leader's temporarily runs as an observer, but it votes
+      // again as soon as its vote is needed.
       isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),

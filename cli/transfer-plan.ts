@@ -35,7 +35,10 @@ export type ZnodeCopyState =
 
 export interface SequenceCounter {
   wanted: number
-  /** The value that the counter will have once the missing children are created. */
+  /**
+   * The value that the sequence counter will have after the copy has created the missing children,
+   * if it isn't raised further.
+   */
   reached: number
   /**
    * True if the source recorded the counter. Otherwise `wanted` is inferred from the names of the
@@ -53,8 +56,8 @@ export interface TransferPlan {
 }
 
 /**
- * An ACL entry that marks an ACL as temporary. The entry grants nothing, and no password has this
- * hash.
+ * A marker entry that a copy adds to the temporary ACLs that it sets, so that a later run can
+ * recognise them. The entry grants nothing, and no password has this hash.
  */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
@@ -126,7 +129,8 @@ type Found = readonly [ZnodeCopyState, number]
 const MISSING: Found = ['missing', 0]
 
 /**
- * Compares znodes in batches, because their current values may be much larger than the wanted ones.
+ * Compares the znodes in batches, to limit memory use. The data that the ensemble currently holds
+ * may be much larger than the data in the copy.
  */
 async function compareAll(
   zk: ZkClient,
@@ -153,8 +157,8 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   if (found === undefined) return MISSING
   const [{ data, stat }, { acl }] = found
   if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
-  // If the server hides the digest hashes from this user, compare without them. An earlier run may
-  // itself have written the ACL that hides them.
+  // If the server hides the digest hashes from this user, compare the ACLs without the hashes. The
+  // ACL that denies this user the hashes may be the wanted one, which an earlier run has set.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
   if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]

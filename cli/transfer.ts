@@ -38,7 +38,10 @@ export interface WriteOptions {
   readonly overwrites: boolean
   /** If true, nothing is written, and the result says what would be done. */
   readonly isDry: boolean
-  /** A sequence counter isn't raised if that would take more steps than this. */
+  /**
+   * The limit for raising a sequence counter. A counter that would have to rise by more than this
+   * is left as it is.
+   */
   readonly stepsMax: number
 }
 
@@ -107,8 +110,8 @@ class Transfer {
   readonly #options: WriteOptions
   readonly #total: number
   /**
-   * Collects the paths that other clients have created meanwhile. If it is undefined, such a path
-   * is an error.
+   * Collects the paths of znodes that the copy was to create, but that another client has created
+   * first. If this field is undefined, such a conflict is an error.
    */
   readonly #taken: Set<string> | undefined
   /** Znodes whose counters need no more work. */
@@ -183,8 +186,8 @@ class Transfer {
   }
 
   /**
-   * Returns the znode with a temporary ACL if its final ACL could forbid the remaining work, such
-   * as writing its data or creating its children.
+   * Returns the znode as it should be written at first. If its final ACL could forbid the remaining
+   * work, such as writing its data or creating its children, it gets a temporary ACL.
    */
   async #writable(znode: Znode, getsData: boolean): Promise<Znode> {
     const { path, acl } = znode

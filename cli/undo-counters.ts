@@ -45,8 +45,8 @@ export function counterChanges(
     if (!isNumbered(path)) continue
     const parent = folderOf(path)
     const number = Number(path.slice(-10))
-    // A number at or above the parent's counter didn't come from that counter. It may be a
-    // timestamp or an id.
+    // Skip a name whose number is at or above the parent's sequence counter. The counter can't have
+    // produced that number, so it is probably a timestamp or an id.
     if (number >= (plan.counters.get(parent)?.wanted ?? 0)) continue
     highest.set(parent, Math.max(number, highest.get(parent) ?? -1))
   }

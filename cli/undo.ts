@@ -57,7 +57,10 @@ export interface UndoOptions {
   readonly prunes: boolean
   readonly isDry: boolean
   readonly stepsMax: number
-  /** True if the user accepts that a counter which stays low breaks the order of a queue. */
+  /**
+   * True if the user allows the undo even though a sequence counter stays too low, so that new
+   * entries of a queue will sort before the restored ones.
+   */
   readonly restartsCounters: boolean
   /** Shows the plan before the user is asked to confirm it. */
   readonly show: (text: string) => void
@@ -199,8 +202,9 @@ async function withParentCounter(
 }
 
 /**
- * Finds live sequential znodes that merely reuse the name of an earlier one. It compares creation
- * times too, because an ensemble that has lost writes may reuse zxids.
+ * Finds live sequential znodes that have the same name as a znode in the earlier state, but are
+ * different znodes. It compares their creation times as well as their zxids, because an ensemble
+ * that has lost writes may use the same zxids again.
  */
 async function reusedNames(
   { zk }: Job,
@@ -218,8 +222,8 @@ async function reusedNames(
 }
 
 /**
- * Adds the descendants of these paths, because the children of an earlier znode must not appear
- * below a new one with the same name.
+ * Returns these paths together with their descendants. If an earlier znode is skipped because a new
+ * znode has its name, its children must be skipped too, or they would appear below the new znode.
  */
 function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): ReadonlySet<string> {
   const paths = new Set(tops)

@@ -147,7 +147,7 @@ export function* apacheSnapshotJson(database: Database, nowMs: number): Generato
   const { tree } = database
   const about = { progname: 'SnapshotFormatter.java', progver: '0.01', timestamp: nowMs }
   yield `[1,0,${JSON.stringify(about)}`
-  /** The stack of znodes whose JSON arrays have been opened but not yet closed. */
+  /** The znodes whose JSON arrays have been opened but not yet closed, outermost first. */
   const open: number[] = []
   let ino = 1000
   for (const { id, path } of znodesBelow(database, '/')) {

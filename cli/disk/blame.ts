@@ -32,8 +32,8 @@ export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn
 }
 
 /**
- * Extracts a session and its client from a line of an audit log or of `cons`. This is needed
- * because a transaction records only the session id, and not the client.
+ * Parses a line of an audit log or of the output of `cons`, and returns the session id and the
+ * client that it names. `zk blame` needs this because a transaction records only the session id.
  */
 export function clientIn(line: string): readonly [session: string, client: string] | undefined {
   const [, address, id] = /^ \/(\S+):\d+\[\d+\]\(.*\bsid=(0x[0-9a-f]+)/.exec(line) ?? []

@@ -9,8 +9,8 @@ import { changesAt } from './blame.ts'
 export interface Deletion {
   readonly first: Zxid
   /**
-   * The history in which `first` was seen. The same zxid can occur in several histories (see
-   * `Target`).
+   * The id of the history that contains the transaction `first`. It is needed because the same zxid
+   * can occur in several histories (see `Target`).
    */
   readonly history: string | undefined
   readonly firstMs: number
@@ -26,11 +26,14 @@ export interface ConcurrentWrite {
 }
 
 export interface Deletions {
-  /** The last deletion that removed the top of the subtree. */
+  /** The most recent deletion that removed the subtree's root znode. */
   readonly ofTop: Deletion | undefined
   /** The deletions that came shortly before `ofTop`, oldest first. */
   readonly before: readonly Deletion[]
-  /** The last series of deletions inside the subtree after `ofTop`. */
+  /**
+   * The most recent series of deletions that came after `ofTop` and removed only znodes below the
+   * subtree's root.
+   */
   readonly since: readonly Deletion[]
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
@@ -44,13 +47,13 @@ export interface Deletions {
 }
 
 /**
- * A pause of this length separates two deletions, because a recursive delete never pauses that
- * long.
+ * Deletes that are this far apart count as separate deletions, because a single recursive delete
+ * never pauses that long.
  */
 const PAUSE_MS = 10_000
 /**
- * A pause of this length ends a series of deletions. A person who deletes one branch after another
- * doesn't pause that long.
+ * Deletions that are this far apart don't belong to the same series. A series is meant to cover a
+ * person who deletes one branch after another, and who wouldn't pause that long.
  */
 export const SERIES_PAUSE_MS = 600_000
 /**
@@ -74,11 +77,11 @@ export async function findDeletions(
   // old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
-    // If the history has a gap, read all of it. A server's clock may have been behind, and a search
-    // by time would then skip its transactions.
+    // If the history has a gap, stop searching by time and read the whole history. A server's clock
+    // may have been behind, and a search by time would then skip its transactions.
     if (found.gaps.length > 0) break
-    // Accept the result only if its series can't have begun before the part of the history that was
-    // read.
+    // Accept the result only if the deletion began well after `sinceMs`. Otherwise it could belong
+    // to a series of deletions that began before the part of the history that we have read.
     if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found
   }
   return await search(Number.NEGATIVE_INFINITY)
@@ -134,7 +137,8 @@ class DeletionFinder implements Deletions {
     deletion.count += paths.length
     if (this.deletedSince.size < SERIES_MAX) for (const each of paths) this.deletedSince.add(each)
     if (!hasTop) return
-    // An application may have created the top again between two deletions.
+    // Keep the previous deletion of the subtree's root as part of the series. An application may
+    // have created the root again while a user was still deleting.
     const earlier = this.gaps.length === 0 && this.ofTop !== undefined ? [this.ofTop] : []
     this.before = [
       ...earlier.filter(({ lastMs }) => deletion.firstMs - lastMs < SERIES_PAUSE_MS),

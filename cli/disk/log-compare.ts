@@ -17,8 +17,9 @@ export interface LogComparison {
   /** The first pairs of transactions that have the same zxid but different bytes. */
   readonly different: readonly (readonly [LogEntry, LogEntry])[]
   /**
-   * Whether the logs agree, allowing for one to begin earlier and one to end later. Any other
-   * difference means that the members have different histories, or that a file is missing.
+   * Whether the logs have the same transactions where they overlap. One of them may begin earlier
+   * or end later than the other. Any other difference means that the members have different
+   * histories, or that a file is missing.
    */
   readonly isConsistent: boolean
 }

@@ -66,7 +66,10 @@ export class LogCheck {
     if (this.#last === undefined || zxid > this.#last) this.#last = zxid
   }
 
-  /** Reports a jump in the zxids. It is harmless if a snapshot covers it, as after a restore. */
+  /**
+   * Reports that the zxids jump from `last` to `next`. The jump is harmless if a snapshot contains
+   * the skipped transactions, as is the case after a restore.
+   */
   #jump(last: Zxid, next: Zxid, offset: number): void {
     const bridge = this.#snapshots.find(snapshot => snapshot > last && follows(snapshot, next))
     const what = `${hex(next)} follows ${hex(last)}`

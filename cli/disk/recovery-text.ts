@@ -79,18 +79,19 @@ export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): st
 }
 
 /**
- * Returns a fingerprint of what choosing `member` would do. If it changes, the consequences that
- * were shown to the user are outdated.
+ * Returns a fingerprint of what would happen if the recovery kept the data of `member`. If the
+ * fingerprint changes later, the consequences that were shown to the user are outdated.
  */
 export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
-    // Among members that serve the same history, which one is ahead changes from moment to moment.
-    // So that comparison must not affect the key.
+    // Leave out of the fingerprint whether `chosen` has all changes of a member that serves in the
+    // same ensemble. Which of the two is ahead changes from moment to moment.
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
-    // An unreachable member may still be serving, so its last zxid must not affect the key.
+    // Leave the last zxid of a serving member out of the fingerprint, because every write changes
+    // it. Do the same for an unreachable member, which may still be serving.
     const mayWrite = isServing(disk) || disk.state === 'not reached'
     const token = stateToken(new Map([[disk.member, disk.report]]), mayWrite)
     return [disk.member, token, isPeer || isKeptBy(chosen, disk)]

@@ -50,7 +50,8 @@ function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
 /** The names of the servers that serve, but not in the same ensemble as `own`. */
 function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
   const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
-    // A zkcluster leader whose id is unknown may be `own` itself, reached at another address.
+    // Don't count a zkcluster leader with an unknown id as a second leader, because it may be `own`
+    // itself, reached at another address.
     const isOther = id !== undefined || isApache
     return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
   }
@@ -101,8 +102,9 @@ export function remainderOf(
 }
 
 /**
- * Returns the voters to suggest if `chosen` isn't a voter. An earlier recovery may have turned all
- * members on its side of a split into observers, and then all of them are suggested.
+ * Returns the list of voters to suggest if the member `chosen` isn't a voter. Usually that is
+ * `voters` plus `chosen`. But after a split, an earlier recovery may have turned all members on the
+ * side of `chosen` into observers. In that case all of those members are added.
  */
 export function votersWith(
   chosen: ReportedDisk,

@@ -156,8 +156,8 @@ function summaryText(report: SnapshotReport): string {
 }
 
 /**
- * Returns a warning if znodes of a restored tree have lost their ACLs. At this point, no
- * transaction log can repair them any more.
+ * Returns a warning if znodes of a restored tree have lost their ACLs. The loss is final, because
+ * no more transactions will be replayed that could set those ACLs again.
  */
 export function lostAclWarning({ tree }: Database): string | undefined {
   const lost = findLostAcls(tree)

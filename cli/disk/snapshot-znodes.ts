@@ -43,7 +43,10 @@ function aclOf({ tree }: Database, id: number): readonly AclJson[] {
   return aclJson(tree.acl(id).map(({ perms, id }) => ({ perms, ...id })))
 }
 
-/** The stat with the owner as it is stored, which also identifies containers and TTL nodes. */
+/**
+ * Returns the stat with `ephemeralOwner` as it is stored in the snapshot. Unlike the value that
+ * clients see, the stored value also shows whether a znode is a container or has a TTL.
+ */
 function statOf({ tree }: Database, id: number): Stat {
   return { ...tree.stat(id), ephemeralOwner: tree.owner(id) }
 }

@@ -38,11 +38,15 @@ export interface Examined {
 const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
 /**
- * A measured period is extrapolated to at most this many times its length. Otherwise the first
- * minutes of an application, in which it creates its znodes, would be extrapolated over weeks.
+ * Forecasts look ahead at most this many times as far as the period that was measured. Otherwise
+ * the growth in an application's first minutes, when it creates its znodes, would be projected over
+ * weeks.
  */
 const REACH = 100
-/** Growth over a shorter time may be a single import, so it only causes a warning. */
+/**
+ * Growth must be measured for at least this long to be reported as a problem. Over a shorter time
+ * it may come from a single import, so it only causes a warning.
+ */
 const SUSTAINED_MS: number = 5 * 60_000
 const NEAR = 0.85
 const MANY = 100_000
@@ -58,8 +62,9 @@ const TREE_REMEDY =
 const WATCHES_REMEDY =
   'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
 /**
- * The phrases with which a member reports its memory shortages. The member's own report names the
- * cause, so `zk doctor` shows it instead of its own finding.
+ * Phrases by which we recognise which kind of memory shortage a member reports. For those
+ * shortages, `zk doctor` shows the member's report instead of its own finding, because the report
+ * names the cause.
  */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
@@ -78,7 +83,8 @@ export function serversOf(members: readonly Examined[], ownMaxBuffer: number | u
   return {
     maxBufferBytes:
       ownMaxBuffer ?? (reported.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
-    // Every voter must enforce quotas, because any of them may become the leader.
+    // Quotas count as enforced only if all members that answered enforce them, because any voter
+    // may become the leader.
     enforcesQuota: reported.length === 0 ? undefined : reported.every(isOn),
     areOurs: members.every(({ outlook }) => outlook !== undefined),
   }

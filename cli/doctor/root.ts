@@ -8,9 +8,9 @@ import type { Finding, Report } from './report.ts'
 type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
 
 /**
- * Applications that create their top znode at every start, and tolerate only the error NodeExists.
- * ZooKeeper checks the parent's ACL first, so they need the right to create even though the znode
- * exists.
+ * Applications that try to create their top-level znode at every start, and fail on any error
+ * except NodeExists. ZooKeeper checks the parent's ACL before it checks whether a znode exists. So
+ * these applications need the create permission on the root even when their znode is already there.
  */
 const RECREATED = [
   { top: /^hbase(-secure|-unsecure)?$/, processes: "HBase's masters" },
@@ -21,9 +21,9 @@ const RECREATED = [
 const ANY_SASL_USER = 'authenticated'
 
 /**
- * The finding for an open root. Its remedy takes only the admin permission away from other clients,
- * because applications without a chroot, such as Kafka, must still create and delete znodes
- * directly below the root.
+ * The finding for a root znode that every client may administer. The remedy that it suggests takes
+ * only the admin permission away from other clients. Applications without a chroot, such as Kafka,
+ * must still be able to create and delete znodes directly below the root.
  */
 const OPEN_ROOT: Finding = {
   level: 'warning',

@@ -28,8 +28,8 @@ const COUNTER_MAX: number = 2 ** 31 - 1
 const NEAR = 0.75
 const QUOTA_NEAR = 0.9
 /**
- * A counter that will overflow within this time is reported even before it reaches `NEAR`, unless
- * it is still below the fraction `BEGUN` of its range.
+ * A counter that will overflow within this time is reported even if it hasn't reached the fraction
+ * `NEAR` of its range. Counters below the fraction `BEGUN` are never reported.
  */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
@@ -116,7 +116,8 @@ export class ZnodeChecks {
     const part = count / COUNTER_MAX
     if (part < BEGUN) return
     const ageMs = this.#nowMs - stat.ctime
-    // Built-in znodes have no time of creation.
+    // The counter's average growth can be computed only from the znode's creation time, which
+    // built-in znodes don't have.
     const isPaced = stat.ctime > 0 && ageMs > 0
     const leftMs = isPaced ? (ageMs * (COUNTER_MAX - count)) / count : Number.POSITIVE_INFINITY
     const isOver = count >= COUNTER_MAX

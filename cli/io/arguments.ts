@@ -73,8 +73,8 @@ function unknownOption(option: string, word: string, usage: string): CommandErro
 }
 
 /**
- * Whether the user asks for help. `-h` counts only if it is the only argument. Next to other
- * arguments, the user may have meant it as a host option or as data.
+ * Whether the user asks for help. `-h` counts only if it is the only argument. If there are other
+ * arguments, the user may have meant `-h` as an option for a host, or as znode data.
  */
 export function asksForHelp(words: readonly string[]): boolean {
   return hasOption(words, '--help') || (words.length === 1 && /^-(h|help)$/.test(words[0] ?? ''))

@@ -33,8 +33,8 @@ export async function completions(
   const found = await session.zk?.getChildren(parent, { signal }).catch(() => undefined)
   const paths = (found?.children ?? [])
     .map(name => folder + name)
-    // Leave out paths with spaces or escaped characters, because typing them as shown wouldn't
-    // work.
+    // Leave out paths with spaces or escaped characters, because the shell wouldn't read such a
+    // completion as the same path.
     .filter(path => path.startsWith(word) && path === shownName(path) && !/\s/.test(path))
     .sort()
   if (paths.length <= SHOWN_MAX) return [paths, word]

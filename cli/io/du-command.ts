@@ -40,8 +40,8 @@ async function surveySnapshot(
   const { readNewest } = await import('./disk/snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database
-  // Also check the number of znodes, because a tree always contains the built-in znodes, even if
-  // nothing was loaded.
+  // Fail also if no znode could be read. Looking up `top` isn't enough, because a tree contains the
+  // built-in znodes even if nothing was loaded.
   if (znodes === 0 || tree.find(top) < 0)
     throw new CommandError(`${shownName(file)} has no ${shownName(top)}`)
   const list = (path: string) => {

@@ -108,8 +108,8 @@ async function* decoded(parts: AsyncIterable<Buffer>, path: string): AsyncGenera
 }
 
 /**
- * Detects the encoding from the first bytes. JSON begins with a byte order mark or an ASCII
- * character.
+ * Detects the encoding from the first two bytes. That works because JSON always begins with a byte
+ * order mark or an ASCII character.
  */
 function encodingOf([first, second]: Uint8Array): string {
   if (first === 0xff || second === 0) return 'utf-16le'

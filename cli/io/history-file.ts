@@ -39,6 +39,6 @@ export function saveLine(path: string, line: string): void {
   try {
     appendFileSync(path, `${line}\n`, { mode: 0o600 })
   } catch {
-    // The file system of a container is often read-only.
+    // Ignore the error, because the file system of a container is often read-only.
   }
 }

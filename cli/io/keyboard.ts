@@ -32,7 +32,8 @@ export class Keyboard {
     this.#lines = createInterface({ ...options, input: streams.input, output, terminal })
     this.#lines.on('line', line => {
       this.#waiting.push(line)
-      // Pause the input, because a script may be larger than the memory.
+      // Stop reading until the buffered lines have been executed, because a script may be too large
+      // to hold in memory.
       if (!terminal) this.#lines.pause()
       this.#wake()
     })

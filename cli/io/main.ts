@@ -15,8 +15,8 @@ import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
 /**
- * The commands that walk a whole tree. People often run them in the pod of a member that is short
- * of memory, where they share the member's memory limit.
+ * The commands that walk a whole tree, for which `zk` limits its memory use. People often run them
+ * in the pod of a member that is short of memory, where `zk` shares the member's memory limit.
  */
 const WALKS = [
   'du',
@@ -98,8 +98,8 @@ async function runCommand(
   const exitCode = await session.execute(command)
   process.off('SIGINT', stop)
   if (exitCode !== EXIT_STOPPED) return exitCode
-  // End the process with the signal itself. A calling shell script breaks out of a loop only if its
-  // child has died from SIGINT, and not after an exit code.
+  // End the process by sending it SIGINT, rather than with an exit code. If a shell script calls
+  // `zk` in a loop, Ctrl-C stops that loop only if `zk` has died from the signal.
   process.kill(process.pid, 'SIGINT')
   return exitCode
 }
@@ -115,7 +115,7 @@ function spareMember(): void {
     // all processes of the container are killed together by default.
     writeFileSync('/proc/self/oom_score_adj', '1000')
   } catch {
-    // Only Linux has the file, and some sandboxes forbid it.
+    // Ignore the error, because only Linux has this file, and some sandboxes forbid writing to it.
   }
 }
 

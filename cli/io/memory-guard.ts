@@ -18,8 +18,8 @@ function machineLimit(): MemoryLimit {
 }
 
 /**
- * Returns the scope for loading a subtree into memory. The scope aborts the loading when little
- * memory is left.
+ * Returns a Scope that selects which znodes to load into memory. It also aborts the loading when
+ * little memory is left.
  */
 export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {
   const limits = [...new ControlGroup().limits(), machineLimit()]

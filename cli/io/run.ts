@@ -9,7 +9,10 @@ const LAST_WORDS_MS = 2000
 const WARNINGS_MAX = 20
 
 export class CommandRun {
-  /** A terminal that throws instead of printing a result once the command has been stopped. */
+  /**
+   * The terminal on which this command prints. Once the command has been stopped, printing a result
+   * throws instead.
+   */
   readonly terminal: Terminal
   /** The znodes that a walk has left out. */
   readonly skipped: Set<string> = new Set()

@@ -1,6 +1,6 @@
 /**
- * Executes commands one after the other. A command may replace the ZooKeeper session, as `connect`
- * does.
+ * Executes commands one after the other, and holds the ZooKeeper session that they use. A command
+ * such as `connect` may replace that session.
  */
 import { readFileSync } from 'node:fs'
 import { ZkError } from '../../client/errors.ts'

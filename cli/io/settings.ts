@@ -50,7 +50,10 @@ type Environment = Readonly<Record<string, string | undefined>>
 
 const DEFAULT_SERVER = 'localhost:2181'
 const TIMEOUT_MS = '30000'
-/** The timeout for connecting. It is short, because scripts retry until a server is up. */
+/**
+ * The timeout for connecting. It is short because scripts call `zk` in a loop to wait for a server
+ * to start, and each attempt should fail quickly.
+ */
 const CONNECT_MS = 5000
 
 /** Throws CommandError if a named file or value cannot be used. */
@@ -80,8 +83,8 @@ export async function settingsOf(
 }
 
 /**
- * The TLS options from the environment alone. Four-letter words need no login, so they work even if
- * the JAAS file is unreadable.
+ * Returns the TLS options from the environment variables, without reading the login settings.
+ * Four-letter words need no login, so they should work even if the JAAS file is unreadable.
  */
 export function tlsOfVariables(env: Environment): Promise<TlsOptions | false> {
   return tlsOf(propertiesOf(undefined, env))
@@ -131,7 +134,8 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
       path,
       password: password === undefined ? undefined : new Secret(password),
       passwordPath: valueOf('passwordPath'),
-      // This is only a default, because the real type is detected from the first bytes.
+      // This type is only a default. The real type of the key store is detected from the file's
+      // first bytes.
       type: 'PEM',
     }
   }
@@ -150,8 +154,9 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
 }
 
 /**
- * Returns TLS options that trust these CAs. Like the members and zkCli.sh, the check tries every CA
- * with a matching name, whereas OpenSSL tries only one.
+ * Returns TLS options that trust these CAs. If several CAs have the name of a certificate's issuer,
+ * all of them are tried, as the members and zkCli.sh do. OpenSSL alone would try only one, and
+ * could refuse a valid certificate.
  */
 function trustIn(certificates: readonly string[]): TlsOptions {
   const authorities = certificates.map(pem => new X509Certificate(pem))

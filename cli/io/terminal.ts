@@ -15,7 +15,10 @@ const BELL = 0x07
 const MINUTE_MS = 60_000
 /** The minimum time between two drawings of the progress bar. */
 const DRAW_MS = 100
-/** The locales to try, because each has short names for only some time zones. */
+/**
+ * The locales in which to look up a time zone's abbreviation. Several are needed, because each
+ * locale knows the abbreviations of only some zones.
+ */
 const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-IN']
 
 /** The short name of this machine's time zone at a date: `CET`. */
@@ -96,9 +99,10 @@ export class Terminal {
   }
 
   /**
-   * Prints the data of a znode. A terminal gets `text`. The raw bytes are written, without a
-   * newline, if the user asked for exact output, or if the value is the only output and is either
-   * binary or goes to an empty file. All other output ends with a newline.
+   * Prints the data of a znode. On a terminal, it prints `text`. It writes the raw bytes without a
+   * final newline if the user asked for exact output. It also does so if the value is the only
+   * output, and either is binary or goes to an empty file. In all other cases, the output ends with
+   * a newline.
    */
   printValue(
     text: string,

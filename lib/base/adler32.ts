@@ -5,8 +5,8 @@ export const ADLER_START = 1
 
 const BASE = 65_521
 /**
- * How many bytes are summed before the modulo is taken. Within that many bytes, both sums stay
- * below 2^30.
+ * How many bytes are summed before the modulo is taken. Over this many bytes, both sums stay below
+ * 2^30, so they can't overflow.
  */
 const RUN_BYTES = 2048
 const STEP_BYTES = 16
@@ -37,7 +37,8 @@ export function adler32(
 }
 
 /**
- * Sums byte by byte. Callers pass at most VIEW_FROM_BYTES bytes, so the sums stay small integers.
+ * Computes the checksum byte by byte. Callers pass at most VIEW_FROM_BYTES bytes, so the sums can't
+ * overflow before the modulo is taken.
  */
 function byBytes(before: number, bytes: Uint8Array, start: number, end: number): number {
   let a = before & 0xffff

@@ -16,7 +16,10 @@ type AuditResult = 'success' | 'failure' | 'invoked'
 /** One entry of the audit log. Fields without a value are left out of the line. */
 export interface AuditEvent {
   readonly session?: bigint | undefined
-  /** The user names of all ids of the connection, or the user of the process. */
+  /**
+   * The user names of all identities that the connection has authenticated as. For events of the
+   * server itself, it is the user that runs the process.
+   */
   readonly user?: string | undefined
   readonly ip?: string | undefined
   readonly operation: AuditOperation

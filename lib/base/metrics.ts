@@ -11,8 +11,8 @@ type MetricName = keyof typeof METRIC_KINDS
 
 /**
  * The most keys that a set may have. Further keys are counted under `OVERFLOW_KEY`. Some keys are
- * namespaces (the names of top-level znodes), which clients choose. A million top-level znodes must
- * not create a million summaries.
+ * namespaces (the names of top-level znodes), which clients choose. Without the limit, a client
+ * that creates a million top-level znodes would also create a million metrics.
  */
 export const KEYS_PER_SET_MAX = 1000
 /**
@@ -96,9 +96,9 @@ function valueOf(bucket: number): number {
 }
 
 /**
- * The distribution of observations. Fractions are dropped, because Apache's clocks return whole
- * numbers. Quantiles come from a logarithmic histogram: its memory is bounded (below 4 KiB), and
- * small values are exact.
+ * Records the distribution of observed values. Each value is rounded down to a whole number,
+ * because Apache ZooKeeper measures in whole numbers too. Quantiles come from a logarithmic
+ * histogram, which takes less than 4 KiB of memory and is exact for small values.
  */
 export class Summary {
   readonly name: string
@@ -152,8 +152,8 @@ export class Summary {
   }
 
   /**
-   * Yields the values observed since `earlier`, each with its count. The values are as precise as
-   * quantiles.
+   * Yields the values observed since `earlier`, each with its count. The values come from the
+   * histogram's buckets, so large ones are approximate.
    */
   *since(earlier: SummaryMark | undefined): Generator<readonly [value: number, count: number]> {
     for (const [bucket, now] of this.#buckets.entries()) {
@@ -296,7 +296,10 @@ function make(name: string, kind: MetricKind): Metric {
   }
 }
 
-/** Creates all metrics: one set per member, never a global. */
+/**
+ * Creates all metrics. Each member has its own set of metrics, so they are never stored in a global
+ * variable.
+ */
 export function makeMetrics(): Metrics {
   const all = Object.entries(METRIC_KINDS).map(([name, kind]) => make(name, kind))
   const resetAll = (): void => {

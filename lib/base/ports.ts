@@ -4,8 +4,8 @@
  */
 
 /**
- * The source of time. Wall-clock time is for what clients see (ctime, mtime); everything else is
- * monotonic.
+ * The source of time. Use the wall clock for timestamps that clients see (ctime, mtime), and the
+ * monotonic clock for everything else.
  */
 export interface Clock {
   /** Milliseconds since 1970. The value may jump in either direction. */
@@ -35,8 +35,9 @@ export interface Timers {
    */
   soon(callback: () => void): void
   /**
-   * Like `soon`, but if one callback schedules another, I/O events are handled between the two. In
-   * implementations without this method, `after(0)` has the same effect and adds no pause.
+   * Like `soon`, but if one callback schedules another, I/O events are handled between the two. An
+   * implementation may omit this method if its `after(0)` already behaves that way without adding a
+   * delay.
    */
   nextRound?(callback: () => void): void
 }
@@ -46,8 +47,8 @@ export interface EventLoop
   extends Pick<Clock, 'monotonicMs'>,
     Required<Pick<Timers, 'soon' | 'nextRound'>> {
   /**
-   * The CPU time that the process has used. Under a small CPU limit, this clock stands still most
-   * of the time, because the process is throttled.
+   * The CPU time that the process has used. Under a small CPU limit, it advances much more slowly
+   * than real time, because the process is throttled most of the time.
    */
   cpuMs(): number
   /**

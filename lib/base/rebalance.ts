@@ -1,7 +1,8 @@
 /**
- * Plans how clients are spread evenly over members, for `zk`, the operator and the dashboard.
- * A member can only close a connection. The client chooses its next member, and may return to the
- * same one. So the plan has small rounds, and counts again after each.
+ * Plans how clients are spread evenly over members, for `zk`, the operator and the dashboard. A
+ * member can't send a client to a particular other member. It can only close the connection, and
+ * the client may then return to the same member. So connections are closed in small rounds, and the
+ * clients are counted again after each round.
  */
 
 export interface MemberClients {
@@ -56,8 +57,8 @@ export interface RebalanceProgress {
   /** The members that should gain clients. */
   readonly receivers?: readonly number[]
   /**
-   * How many clients the receivers needed to reach the mean, when the planner last checked whether
-   * clients move.
+   * How many clients the `receivers` lacked to reach the mean at the last progress check. The next
+   * check compares with this number to see whether any clients have moved.
    */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
@@ -88,8 +89,8 @@ export type RebalanceDecision =
 export const ROUND_PAUSE_MS = 3000
 
 /**
- * A member may have this many times the mean number of connections. With a limit closer to the
- * mean, closing connections would mostly change nothing.
+ * A member counts as overloaded if it has more than this many times the mean number of connections.
+ * With a limit closer to the mean, closing connections would rarely improve the balance.
  */
 const TOLERATED = 1.2
 /**
@@ -104,8 +105,8 @@ const AIMED = 1.12
 const TOLERATED_LOW = 0.75
 const AIMED_LOW = 0.8
 /**
- * The planner checks whether clients can move at all, once it expects this many to have arrived at
- * the emptier members. If none has arrived, it gives up.
+ * The planner checks whether clients can move at all, once it has closed so many connections that
+ * this many clients should have arrived at the emptier members. If none has arrived, it gives up.
  */
 const CHECK_ARRIVALS = 8
 /** Limits for one member in one round. */
@@ -123,7 +124,10 @@ export interface Spread {
   readonly mean: number
   /** A member with more connections than this must shed some. */
   readonly limit: number
-  /** If a member has fewer connections than this, all members above the mean shed some. */
+  /**
+   * If any member has fewer connections than this, all members above the mean close some of theirs,
+   * so that clients move to that member.
+   */
   readonly floor: number
   /** The number of clients that must move so that no member is above the mean. */
   readonly surplus: number
@@ -192,7 +196,8 @@ function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClie
   const { mean, limit, floor } = spreadOf(members)
   const least = Math.min(...members.map(each => each.connections))
   const donors = members.filter(each => each.connections > mean)
-  // The clients that the fullest members lose may already be enough to fill the emptiest members.
+  // Take into account the connections that the fullest members close anyway. Those may already
+  // bring enough clients to the emptiest members.
   const fullest = donors.filter(each => each.connections > limit)
   const excess = sumOf(fullest) - fullest.length * Math.ceil(mean * AIMED)
   const toFill = least < floor ? (mean * AIMED_LOW - least) * members.length - excess : 0

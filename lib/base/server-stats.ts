@@ -39,8 +39,8 @@ export class ServerStats {
   readonly proposal: SizeStats = new SizeStats()
 
   /**
-   * Records the time from the arrival of a request to its reply. Fractions are dropped, as in
-   * Apache.
+   * Records the time from the arrival of a request to its reply. The time is rounded down to whole
+   * milliseconds, as in Apache ZooKeeper.
    */
   observeLatency(latencyMs: number): void {
     const whole = latencyMs > 0 ? Math.floor(latencyMs) : 0

@@ -12,8 +12,9 @@ const PIECES_PER_CLOCK_READ = 8
 const PAUSE_MS = 1
 
 /**
- * A text in pieces, each of which takes much less than a millisecond to produce. Code that works
- * for a long time without producing text must yield empty pieces meanwhile.
+ * A text that is produced in pieces, each of which takes much less than a millisecond. A generator
+ * that works for longer without producing text must yield empty strings in between, so that it can
+ * be paused.
  */
 export type Pieces = Iterable<string>
 

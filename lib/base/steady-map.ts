@@ -1,6 +1,6 @@
 import { Ring } from './ring.ts'
 
-/** The number of deleted keys that keep their entry in the table. */
+/** How many deleted keys may keep their entry in the table, in case they are set again. */
 const TOMBSTONES_MAX = 128
 
 interface Slot<V> {
@@ -9,10 +9,10 @@ interface Slot<V> {
 }
 
 /**
- * A Map for a large table in which a few keys come and go all the time. V8 leaves a deleted entry
- * in its hash chain until the table is full, so each return of the same key makes its chain longer.
- * This class keeps the entry of a deleted key for a while, and reuses the entry if the key is set
- * again.
+ * A Map for a large table in which a few keys come and go all the time. V8's Map leaves a deleted
+ * entry in its hash chain until the table is full. So each time the same key is deleted and set
+ * again, its chain gets longer and lookups get slower. This class keeps the entry of a deleted key
+ * for a while, and reuses the entry if the key is set again.
  */
 export class SteadyMap<K, V extends object | number> {
   readonly #slots = new Map<K, Slot<V>>()

@@ -1,6 +1,7 @@
 /**
  * A short hash of a text, the same on every platform: two FNV-1a hashes of 32 bits, as ten letters
- * and digits. It distinguishes versions, and does not protect against forgery.
+ * and digits. It is good enough to tell different versions of a text apart, but it isn't
+ * cryptographically secure.
  */
 export function textHash(text: string): string {
   let low = 0x811c9dc5

@@ -26,7 +26,9 @@ export function withoutKeyVersion(token: Uint8Array): Uint8Array | undefined {
 }
 
 /**
- * The content of the first element with this tag. The token id 01 00 parses as an empty element.
+ * Returns the content of the first DER element with this tag. A Kerberos token also contains the
+ * two-byte token id 01 00, which isn't DER. It needs no special handling, because it looks like an
+ * empty element.
  */
 function findElement(bytes: Uint8Array, tag: number): Uint8Array | undefined {
   for (let at = 0; at + 2 <= bytes.length; ) {

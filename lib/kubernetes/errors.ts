@@ -95,8 +95,8 @@ export function errorOf({ status, body }: KubeAnswer): KubeError {
 
 function reasonOf(status: number, message: string, details: Status['details']): KubeErrorReason {
   if (MALFORMED.test(message) || NOT_EVICTABLE.test(message)) return 'Invalid'
-  // The patch was meant for an earlier object with the same name, so it would have changed the uid
-  // of the current object.
+  // Treat an error about `metadata.uid` as a conflict. It means that the object was replaced by a
+  // new one with the same name, and the patch still has the old uid.
   if (details?.causes?.some(({ field }) => field === 'metadata.uid') === true) return 'Conflict'
   return REASONS[status] ?? 'Unavailable'
 }

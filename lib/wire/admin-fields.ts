@@ -1,6 +1,6 @@
 /**
- * The fields of AdminServer answers that node/admin writes and `admin-answers.ts` reads. Both use
- * these types, so the compiler finds a name that only one side has changed.
+ * The fields of AdminServer answers that node/admin writes and `admin-answers.ts` reads. Both sides
+ * use these types, so renaming a field on only one side is a compile error.
  */
 import type { PeerId } from './ids.ts'
 

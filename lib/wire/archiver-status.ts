@@ -32,8 +32,8 @@ export interface ArchiverStatus {
   readonly nextCopyTime?: string | undefined
   readonly lastVerificationTime?: string | undefined
   /**
-   * The start of the period just before this timeline that no timeline covers, and that therefore
-   * can't be restored.
+   * If there is a gap in the backups just before this timeline, this is when the gap begins. No
+   * state within the gap can be restored.
    */
   readonly gapFrom?: string | undefined
   readonly gapUntil?: string | undefined

@@ -178,8 +178,8 @@ function afterBrackets(text: string): string[] | undefined {
 }
 
 /**
- * Splits like Java: without empty parts at the end. Templates may produce lines with an empty role
- * or client port.
+ * Splits a text like Java's `String.split`, which drops empty parts at the end. That matters
+ * because templates may produce `server.N` lines that end with an empty role or client port.
  */
 function splitAt(text: string, separator: string): string[] {
   const parts = text.split(separator)

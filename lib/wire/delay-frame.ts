@@ -34,7 +34,10 @@ export interface DelayReport {
   readonly answersChecks: boolean
   /** Whether the sender has recently handed over the leadership because it was slow. */
   readonly hasYielded: boolean
-  /** Whether the sender's quorum links carry so much that they may fill the network's queues. */
+  /**
+   * Whether the sender's quorum connections carry so much traffic that they may fill the network's
+   * queues, and so cause delays themselves.
+   */
   readonly hasHeavyTraffic: boolean
   readonly links: readonly LinkReport[]
 }

@@ -231,8 +231,9 @@ function proofOf(hash: Hash, exchange: Exchange, method: 'AUTHENTICATE' | ''): s
 function parseDirectives(token: Uint8Array): ReadonlyMap<string, string> | undefined {
   if (token.length > TOKEN_MAX_BYTES) return undefined
   const text = binaryOf(token)
-  // Each character can match in one place only. The sender is not authenticated yet, so parsing
-  // must take no more than linear time.
+  // The pattern is written so that each character can match in only one way, which avoids
+  // backtracking. The sender isn't authenticated yet, so it must not be able to make parsing take
+  // more than linear time.
   const directive = /[\s,]*([^\s,="]+)\s*=\s*(?:"((?:[^"\\]|\\[^])*)"|([^\s,"]+))\s*(?:,|$)/y
   const directives = new Map<string, string>()
   while (directive.lastIndex < text.length) {

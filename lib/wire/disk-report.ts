@@ -4,8 +4,9 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * A term describes the transactions of one epoch in a history. Two ensembles may use the same epoch
- * number, but they can be told apart by their first transaction in that epoch.
+ * A term describes the transactions that a history has in one epoch. Two unrelated ensembles may
+ * use the same epoch number, so a term also identifies the epoch's first transaction, by which they
+ * can be told apart.
  */
 export interface Term {
   /**
@@ -54,18 +55,18 @@ export interface RecoveryScope {
    */
   readonly cutOffAt: Zxid
   /**
-   * The number of transactions that follow the recovery in order to close the sessions from before
-   * it. It is 0 if those sessions continue.
+   * After a recovery, transactions close the sessions that existed before it. This is the number of
+   * those transactions, or 0 if the sessions stay open.
    */
   readonly closings: number
   /**
-   * The number of entries at the start of `replaced` that the chosen member learned about directly.
-   * It inherited the other entries from earlier recoveries.
+   * How many entries at the start of `replaced` are ensemble ids that the chosen member learned
+   * about itself. The remaining entries were carried over from earlier recoveries.
    */
   readonly heard?: number
 }
 
-/** Where a history comes from. */
+/** The epochs and the last recovery that a history has gone through. */
 export interface Lineage {
   /** The newest terms, oldest first, without a gap. */
   readonly terms: readonly Term[]
@@ -96,7 +97,10 @@ export interface DiskReport extends Lineage {
   readonly differsFrom: readonly PeerId[]
   /** True if the member has not served since its process started. */
   readonly isStarting: boolean
-  /** True if the member refuses to join, although a quorum follows a leader. */
+  /**
+   * True if the member refuses to join the ensemble, although the other members have a leader and a
+   * quorum.
+   */
   readonly staysOut: boolean
 }
 

@@ -22,7 +22,7 @@ export interface ExpiryRow {
 export function expiryRows(answers: readonly Answer[], filter: string): readonly ExpiryRow[] {
   const wanted = filter.trim().toLowerCase()
   const rows = answers.flatMap(answer => asList(answer['expiries'], rowOf))
-  // Two addresses may lead to the same member.
+  // Remove duplicate rows, because two of the queried addresses may lead to the same member.
   return [...new Map(rows.map(row => [row.session, row])).values()]
     .filter(row =>
       `${row.session} ${row.client ?? ''} ${row.identity ?? ''}`.toLowerCase().includes(wanted),

@@ -30,8 +30,8 @@ export class FrameCutter {
   #paused = false
   #over = false
   /**
-   * True while the handler is reading `#kept`, during which that buffer must not be returned to the
-   * pool, where another FrameCutter could take it.
+   * True while the handler is reading from `#kept`. During that time, the buffer must not be
+   * returned to the pool, because another FrameCutter could take it and overwrite it.
    */
   #isCuttingKept = false
 
@@ -139,7 +139,8 @@ export class FrameCutter {
       this.#isCuttingKept = false
       if (this.#over) this.dropWaiting()
     }
-    // An incomplete frame stays where it is: copying it for every chunk would take quadratic time.
+    // If no frame was completed, leave the buffered bytes where they are. Copying them for every
+    // chunk would take quadratic time.
     if (this.#over || used === 0) return
     this.#replaceKept(used === this.#keptLength ? EMPTY : this.#kept.slice(used, this.#keptLength))
     this.#keptLength -= used

@@ -76,14 +76,14 @@ export function hex(value: bigint): string {
 }
 
 /**
- * The largest plausible jump of the epoch. It is more than the number of elections that can fail in
- * a row.
+ * The most by which an epoch can plausibly exceed the last known one. Failed elections raise the
+ * epoch too, but never this many in a row.
  */
 const EPOCH_LEAP_MAX: number = 1 << 20
 
 /**
- * The highest epoch that `unseenEpoch` derives from the clock. The clock reaches it in 2060. Half
- * of all possible epochs are still above it.
+ * The highest epoch that `unseenEpoch` derives from the clock, which it will reach in the year
+ * 2060. The limit leaves half of all possible epochs for later elections.
  */
 const CLOCK_EPOCH_MAX: number = 1 << 30
 const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
@@ -94,9 +94,9 @@ const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
 const EPOCHS_UNKNOWN = 10_000
 
 /**
- * Whether a member whose history reaches epoch `known` may have reached `epoch`. A new leader
- * continues from the highest epoch of any voter. Without this check, a damaged epoch file on one
- * voter could make the ensemble jump to the last possible epoch.
+ * Whether it is plausible that a member is at `epoch`, given that its transactions only reach the
+ * epoch `known`. A new leader continues from the highest epoch of any voter. Without this check, a
+ * damaged epoch file on one voter could make the ensemble jump to the last possible epoch.
  */
 export function isPlausibleEpoch(epoch: number, known: number): boolean {
   return epoch <= Math.max(known, CLOCK_EPOCH_MAX) + EPOCH_LEAP_MAX

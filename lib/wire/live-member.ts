@@ -173,7 +173,7 @@ function rateOf(
   now: RequestCounts | undefined,
 ): number | null {
   if (before === undefined || now === undefined || now.atMs <= before.atMs) return null
-  // `srst` resets the counts.
+  // Never return a negative rate, which would result if `srst` has reset the counts in between.
   return (Math.max(0, now[kind] - before[kind]) * 1000) / (now.atMs - before.atMs)
 }
 

@@ -87,8 +87,8 @@ export interface Memory {
 }
 
 /**
- * The prefix of a `refusal` which means that the member couldn't be asked. Other refusals come from
- * the member itself.
+ * If a member's `refusal` begins with this text, the member couldn't be queried. Any other
+ * `refusal` is a reason that the member itself has reported.
  */
 export const NO_ADMIN_SERVER = 'its AdminServer does not answer'
 

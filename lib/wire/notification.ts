@@ -50,8 +50,8 @@ export interface Notification {
 }
 
 /**
- * What the sender reports about its contact with the leader in its notification. That leader may be
- * the sender itself.
+ * The part of a notification in which the sender reports on its contact with its leader. If the
+ * sender is the leader, it reports on itself.
  */
 export interface Stance {
   /** The leader has a quorum, and has synchronised the sender. */
@@ -71,8 +71,8 @@ export interface Stance {
 export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
 
 /**
- * The size of the stance, which follows the disk report. Earlier versions ignore these three bytes,
- * because every optional field of a disk report has at least four.
+ * The size of the stance, which follows the disk report. Earlier versions don't mistake these three
+ * bytes for a part of the disk report, because each of its optional fields has at least four bytes.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const

@@ -8,11 +8,14 @@ import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './rec
  * connection.
  */
 const AUTHINFO_MAX = 1024
-/** Enough for the identities of most packets. */
+/**
+ * The space to reserve for a packet's identities (`authinfo`), which is enough for most packets.
+ */
 const AUTHINFO_USUAL_BYTES = 256
 /**
- * A packet's buffer is at most this many times as large as the bytes that have arrived. The
- * announced length isn't trusted, because a peer can announce any length.
+ * A packet's buffer is at most this many times as large as the part of the packet that has arrived.
+ * Allocating the announced length at once would let a peer use up memory just by announcing a large
+ * packet.
  */
 const GROWTH_MAX = 16
 const NOTHING: Uint8Array = new Uint8Array(0)

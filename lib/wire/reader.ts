@@ -13,7 +13,10 @@ export class JuteError extends Error {
   }
 }
 
-/** Longest string or buffer accepted: jute.maxbuffer + extrasize (client.md "Primitive types"). */
+/**
+ * The default size limit for a string or buffer, which is jute.maxbuffer + extrasize
+ * (client.md "Primitive types").
+ */
 export const DEFAULT_MAX_FIELD: number = 0xfffff * 2
 /**
  * No limit, for data that was already accepted under some limit, such as a log or a leader's
@@ -45,7 +48,10 @@ export class Reader {
   position: number
   end: number
   maxField: number
-  /** Whether the bytes stay unchanged while values read from them are in use. */
+  /**
+   * Whether the source bytes stay unchanged for as long as the values read from them are in use. If
+   * so, values can be views into the source instead of copies.
+   */
   readonly bytesStay: boolean
   /** Set by `range()`: where the bytes of the last string or buffer start. */
   rangeStart: number
@@ -155,8 +161,8 @@ export class Reader {
   }
 
   /**
-   * Reads a vector, or null if its count is -1. The count isn't trusted, so reading fails as soon
-   * as the bytes run out.
+   * Reads a vector, or null if its count is -1. Nothing is allocated in advance for the announced
+   * count, which may be false. If the count is too high, reading fails when the bytes run out.
    */
   vector<T>(element: (reader: Reader) => T): T[] | null {
     const count = this.int()

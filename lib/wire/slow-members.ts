@@ -26,9 +26,9 @@ export function keyOf({ kind, member, others }: DelayFinding): string {
 }
 
 /**
- * Combines the findings of several members. It drops the finding about a link if the member at
- * either end is slow as a whole. An observer reports such links because it sees only a part of that
- * member's problem.
+ * Combines the findings of several members. A finding about a slow link is dropped if the member at
+ * either end has been found to be slow in general. Such link findings come from observers, which
+ * see only their own links, and so can't tell that the member itself is the cause.
  */
 export function mergedFindings(reported: readonly DelayFinding[]): readonly DelayFinding[] {
   const all = [...new Map(reported.map(finding => [keyOf(finding), finding])).values()]

@@ -47,7 +47,10 @@ export interface Top {
   readonly missing: readonly { readonly member: number; readonly reason: string }[]
 }
 
-/** A member keeps counting for this long after each query. */
+/**
+ * A member measures the load of clients and paths only on demand. After each `top` query, it keeps
+ * measuring for this long.
+ */
 export const COUNTS_FOR_MS = 10_000
 /** A member reports this many clients for each figure. */
 export const CLIENTS_MAX = 50
@@ -129,7 +132,8 @@ function likeSiblings<T extends Rates>(siblings: readonly T[], isRoot: boolean):
     const median = siblings.map(each => each[figure]).sort((a, b) => a - b)[siblings.length >> 1]
     like = like.filter(each => each[figure] <= OUTSTANDING * Math.max(1, median ?? 0))
   }
-  // Be more careful with the children of the root, which usually belong to different applications.
+  // Merge children of the root only if there are many and their load is light, because they usually
+  // belong to different applications.
   if (like.length >= MANY_SIBLINGS && !isRoot) return like
   const light = like.filter(each => FIGURES.every(figure => each[figure] <= LIGHT[figure]))
   return light.length >= (isRoot ? MANY_SIBLINGS : FEW_SIBLINGS) ? light : []

@@ -7,8 +7,9 @@
 const REPLACEMENT = 0xfffd
 
 /**
- * The platform's converters are many times faster for long text. They have no effects, so pure code
- * may use them, but they follow Jute's rules only for ordinary text, and jsdom lacks them.
+ * TextDecoder and TextEncoder are many times faster than a loop for long text, and pure code may
+ * use them because they have no side effects. We still need our own loops, because these classes
+ * match Jute's encoding only for ordinary text, and because jsdom lacks them.
  */
 const { TextDecoder, TextEncoder } = globalThis as {
   TextDecoder?: new (
@@ -108,7 +109,8 @@ export function utf8MaxLength(text: string): number {
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
   if (text.length > SHORT_MAX_BYTES) {
-    // The text fits into one byte per UTF-16 unit only if it is ASCII.
+    // Try to encode the text into one byte per UTF-16 unit. That succeeds only for ASCII, for which
+    // TextEncoder gives the same bytes as Jute.
     const end = at + text.length
     if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
   }

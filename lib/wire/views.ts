@@ -1,7 +1,7 @@
 /**
- * Ranges of bytes, given as a DataView with a start and a length. A DataView reads eight bytes as
- * fast as a Uint8Array reads one. But creating a DataView takes as long as copying 500 bytes, so
- * the owner of an array keeps a view of it.
+ * Works on ranges of bytes, each given as a DataView, a start and a length. DataViews are used
+ * because they read eight bytes as fast as a Uint8Array reads one. But creating a DataView takes as
+ * long as copying 500 bytes, so code that owns an array should create its view once and keep it.
  */
 
 export const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
@@ -38,7 +38,8 @@ export function copyRange(
     for (let i = 0; i < length; i++) to.setUint8(at + i, from.getUint8(start + i))
     return
   }
-  // Optimised code creates no bigint here. The last step may overlap the one before it.
+  // Copy eight bytes at a time. Once V8 has optimised this loop, it allocates no bigints. The last
+  // eight bytes are copied separately, and may overlap bytes that were already copied.
   const last = length - 8
   for (let i = 0; i < last; i += 8) to.setBigInt64(at + i, from.getBigInt64(start + i, true), true)
   to.setBigInt64(at + last, from.getBigInt64(start + last, true), true)

@@ -3,7 +3,10 @@ import { copyRange } from './views.ts'
 
 /** Small records share buffers of this size. */
 const SHARED_BYTES: number = 64 << 10
-/** How much longer than expected a record may be and still fit. */
+/**
+ * Extra space that is reserved in a buffer, so that a record which is a little longer than expected
+ * still fits.
+ */
 const SPARE_BYTES: number = 2 << 10
 
 /**
@@ -109,7 +112,7 @@ export class Writer {
     const at = this.reserve(length)
     const out = this.bytes
     if (length === source.length) out.set(source, at)
-    // Creating the subarray takes longer than this loop.
+    // Copy a short range with a loop, which is faster than creating the subarray that `set` needs.
     else if (length <= 48) for (let i = 0; i < length; i++) out[at + i] = source[start + i]!
     else out.set(source.subarray(start, start + length), at)
     this.length = at + length

@@ -51,7 +51,8 @@ export async function archive({ words, values }: CommandArgs, world: ToolWorld):
     return false
   })
   if (!isComplete) log.error('the store lacks the last transactions')
-  // Exit explicitly, because requests to a hanging store would keep the process alive.
+  // Exit explicitly, because pending requests to a store that doesn't answer would keep the process
+  // alive.
   return process.exit(isComplete ? 0 : 1)
 }
 

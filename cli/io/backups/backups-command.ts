@@ -65,8 +65,9 @@ async function checkNewest(
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
     }
     const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
-    // If the recorded time is well after the time of the upload, use the time of the upload.
-    // Otherwise a leader whose clock was ahead could hide that the uploads have stopped.
+    // If the time in the newest object's name is well after its upload time, use the upload time.
+    // Otherwise, if the leader's clock was ahead, the backup would look recent even after the
+    // uploads have stopped.
     const writtenMs = head.writtenMs || namedMs
     const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`

@@ -27,8 +27,9 @@ export async function foreignWarning(
 }
 
 /**
- * Looks for a live znode that contradicts the earlier state. A live znode that was created before
- * that state must also exist in it, with the same creation time.
+ * Looks for a live znode which shows that the backup comes from another ensemble. If a live znode
+ * was created before the time of the backup, the backup must contain it too, with the same creation
+ * time.
  */
 async function otherCreation(
   zk: ZkClient,

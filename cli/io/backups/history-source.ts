@@ -32,8 +32,8 @@ export function sourceText(location: string, { origin }: PastState): string {
 }
 
 /**
- * The name that identifies the owner of an archive's timelines. An ensemble shares it with the
- * ensembles that later replace it. The operator sets it.
+ * Returns the name under which this ensemble owns its archive. Ensembles that later replace this
+ * one use the same name. The operator passes it in ZK_ARCHIVE_OWNER.
  */
 export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined

@@ -26,7 +26,10 @@ import { type Paths, waitForEnd } from './past-state.ts'
 export interface UndoMoment {
   readonly target: Target
   readonly hints: readonly string[]
-  /** Throws CommandError if the state at `target` shows that the user must choose. */
+  /**
+   * Examines the state at `target` once it is loaded. Throws CommandError if that state shows that
+   * the point in time is ambiguous, so that the user must choose one.
+   */
   readonly check?: (state: PastState) => void
 }
 
@@ -121,23 +124,27 @@ export async function lastDeletion(
 }
 
 /**
- * Whether an undo would bring this znode back. Sequential znodes don't count. Below a parent that
- * was created again, the numbers restart, so such a znode has only its name in common with the
- * earlier one.
+ * Whether an undo would bring this znode back. Sequential znodes don't count. If their parent was
+ * created again, the numbering has restarted, so a later znode with the same name is unrelated to
+ * the earlier one.
  */
 function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
   const id = tree.find(path)
   return id >= 0 && tree.owner(id) === 0n && !isNumbered(path)
 }
 
-/** Returns a zxid after which no znode of the subtree was deleted. */
+/**
+ * Returns an upper bound for the zxid of the last deletion in the subtree. A history that reaches
+ * this zxid is therefore sure to contain that deletion.
+ */
 async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
   await zk.sync('/')
   const [highest = path] = await missingParents(zk, path)
   const isGone = !(await isThere(zk, path))
   const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
-  // The first zxid of an epoch (with counter 0) belongs to no transaction, so no history would ever
-  // contain it.
+  // Don't return the client's last zxid if its counter is 0. Such a zxid marks the start of an
+  // epoch and belongs to no transaction, so waiting for the history to contain it would never
+  // succeed.
   if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
   const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
   return isKnown ? stat.pzxid : zk.lastZxid

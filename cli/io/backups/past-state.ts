@@ -45,8 +45,8 @@ export function waitMsOf({ values }: CommandArgs): number {
 const POLL_MS = 500
 
 /**
- * Waits until `isEnough` accepts the end of the history, but at most for `waitMs`. Returns that
- * end.
+ * Waits until the history has grown far enough, as judged by `isEnough`, but at most for `waitMs`.
+ * Returns the end of the history at that point.
  */
 export async function waitForEnd(
   history: History,
@@ -64,7 +64,8 @@ export async function waitForEnd(
 }
 
 /**
- * Returns the state at a moment, and waits if a running archiver hasn't uploaded that moment yet.
+ * Returns the state at a point in time. If a running archiver hasn't yet uploaded the transactions
+ * up to that time, waits for them.
  */
 export async function stateAt(
   history: History,
@@ -83,7 +84,8 @@ export async function stateAt(
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
     if (end === undefined) throw error
-    // Try again even without waiting, because the upload may have arrived since the first attempt.
+    // Try again even if we didn't have to wait, because the missing transactions may have been
+    // uploaded since the first attempt.
     if (!isEnough(end)) {
       if (end.untilMs < startMs - waitMs) throw error
       await waitForEnd(history, isEnough, waitMs, note)

@@ -27,8 +27,8 @@ import type { ToolWorld } from '../tool.ts'
 import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
 
 /**
- * A gzip reader that returns as much as it can of a truncated file. The snapshot's own checksums
- * are still checked.
+ * Decompresses as much as possible of a truncated gzip file, instead of failing at once. Damage is
+ * still detected, because the snapshot has its own checksums.
  */
 const COMPRESSION: Compression = {
   ...zlibCompression,

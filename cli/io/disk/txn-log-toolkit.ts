@@ -193,7 +193,10 @@ class LogCopy {
     this.#writer.raw(head, 0, head.length)
   }
 
-  /** Appends an entry. With `isSound`, it gets the correct checksum instead of its stored one. */
+  /**
+   * Appends an entry to the copy. If `isSound` is true, the checksum is computed anew. Otherwise
+   * the entry keeps the checksum that it has in the original file.
+   */
   async add({ bytes, offset }: LogEntry, isSound: boolean): Promise<void> {
     const mark = beginRecord(this.#writer)
     this.#writer.raw(bytes, 0, bytes.length)

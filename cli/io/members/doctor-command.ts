@@ -28,8 +28,8 @@ import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import { withUnlisted } from './unlisted-observers.ts'
 
 /**
- * How long to wait for an answer. A failing member may be slow, and so is the first answer of
- * Apache's AdminServer.
+ * How long to wait for an answer. It is generous because a failing member may be slow, and Apache's
+ * AdminServer is slow to answer its first request.
  */
 const ANSWER_MS = 5000
 
@@ -123,8 +123,8 @@ async function examine(
     return answer?.['error'] === null ? answer : undefined
   }
   const configuration = await ask('configuration')
-  // On a machine with several members, the AdminServer that has answered may belong to another
-  // member.
+  // Use the answers only if they come from this member. On a machine with several members, the
+  // AdminServer at this port may belong to another one.
   const isOwn =
     configuration !== undefined &&
     (status.id ?? configuration['server_id']) === configuration['server_id']

@@ -25,7 +25,7 @@ export interface MemberAddress {
 
 const ADMIN_MS = 500
 const CONNECT_MS = 3000
-/** A session id contains only these bits of its member's id. */
+/** A session id contains only the lowest 8 bits of the id of the member that created it. */
 const ID_MASK = 0xff
 
 interface Candidate {

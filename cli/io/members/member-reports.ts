@@ -77,8 +77,8 @@ async function idOfMember(admin: string): Promise<number | undefined> {
 }
 
 /**
- * Uses `mntr` to detect that the znodes have filled the member's memory, if the whitelist allows
- * that command.
+ * Asks `mntr` whether the znodes have filled the member's memory. This works only if `mntr` is on
+ * the member's whitelist of four-letter words.
  */
 async function reportsOfMntr(
   place: HostPort,

@@ -96,8 +96,8 @@ async function statusByFile(
   const tls = tlsOf(options)
   const answers = await askAll(members, tls, adminPorts)
   const filed = judge(answers, { hasGroups })
-  // Prefer the leader, but the file may not list it. Followers and observers have the same
-  // configuration.
+  // Ask the leader if the file lists it. Otherwise ask a follower or an observer, which have the
+  // same configuration.
   const [source] = ['leader', 'follower', 'observer'].flatMap(mode =>
     filed.members.filter(({ id, role }) => id !== undefined && role === mode),
   )
@@ -152,8 +152,8 @@ export async function namedMembers({
   return await Promise.all(
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
-      // If `srvr` isn't on a member's whitelist, the member answers the same whether it is serving
-      // or not. So try to open a session.
+      // If `srvr` isn't on a member's whitelist, its refusal doesn't show whether the member is
+      // serving. Find that out by trying to open a session.
       const request = membershipAt(member.server, { ...options, readOnly: false })
       const failure = await request.then(
         () => undefined,

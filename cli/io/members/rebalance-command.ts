@@ -160,8 +160,8 @@ async function countClients(
     ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
   )
   const state = readZabState(zabState ?? {})
-  // On a machine with several members, the AdminServer that has answered may belong to another
-  // member.
+  // Check the id too, because on a machine with several members, the AdminServer at this port may
+  // belong to another one.
   if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
     throw new CommandError(

@@ -106,7 +106,8 @@ export async function recover(
     ...losses,
     ...backupText(chosen.own),
     ...votersText(voters, chosen.voters, reached, disks),
-    // A recovery on version 0.2.0, which sends no token, doesn't end any sessions.
+    // Skip the text about clients if the chosen member sends no token. It then runs version 0.2.0,
+    // whose recovery doesn't end any sessions.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }

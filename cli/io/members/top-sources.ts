@@ -134,8 +134,8 @@ async function queryMember(
     askAdmin(admin, 'zabstate'),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
-  // On a machine with several members, the AdminServer that has answered may belong to another
-  // member.
+  // Use the AdminServer's answers only if they come from this member. On a machine with several
+  // members, the AdminServer at this port may belong to another one.
   const isOwn = id === undefined || (readZabState(zabState).id ?? id) === id
   return {
     atMs: performance.now(),

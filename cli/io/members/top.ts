@@ -21,8 +21,8 @@ const INTERVAL_MAX_S = 3600
 const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
 /**
- * If the refresh interval is longer than this, clients and paths are measured only during this last
- * part of it.
+ * If the refresh interval is longer than this, the load of clients and paths is measured only for
+ * this long, just before each refresh.
  */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }

@@ -1,8 +1,9 @@
 /**
- * Finds observers that no configuration lists, such as those of the operator.
- *
- * Only the IP address from which they have connected is known. So `zk` reads their AdminServers
- * without credentials, and never uses their client ports, whose certificates are for host names.
+ * Finds observers that have no `server.N` line in any configuration, such as those that the
+ * operator runs. All that is known of such an observer is the IP address from which it has
+ * connected. So `zk` reads its AdminServer without sending credentials. It never uses the
+ * observer's client port, because a TLS certificate there is issued for a host name and wouldn't
+ * match the IP address.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
@@ -44,8 +45,8 @@ export async function findUnlisted(
   ports: readonly number[],
   limitMs: number = ADMIN_MS,
 ): Promise<readonly UnlistedObserver[]> {
-  // If the ids of the listed members are unknown, a listed observer can't be recognised, and would
-  // appear twice.
+  // Give up if the id of any listed member is unknown. A listed observer could then be mistaken for
+  // an unlisted one, and would appear twice.
   if (listed.some(({ id }) => id === undefined)) return []
   const answers = await Promise.all(voterAdmins.map(each => askAdmin(each, 'observers', limitMs)))
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))

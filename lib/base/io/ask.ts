@@ -66,8 +66,9 @@ export async function askHttp(
   json?: object,
 ): Promise<{ readonly status: number; readonly text: string }> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
-  // Avoid an import, which would also load the 16 MB fetch client. The import is only a fallback
-  // for `zk` on Node.js before 20.16, which lacks `getBuiltinModule`.
+  // Load the module without an import, because an import would also load the fetch client, which
+  // takes 16 MB. Fall back to an import only on Node.js before 20.16, which lacks
+  // `getBuiltinModule` and which `zk` must support.
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
   const type = json && { 'content-type': 'application/json' }

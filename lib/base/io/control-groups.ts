@@ -53,7 +53,8 @@ export class ControlGroup {
   /** The smallest limit that applies now, or Infinity if there is none. */
   limitBytes(): number {
     const limits = this.limits().map(({ bytes }) => bytes)
-    // Version 1 also reports the limits of ancestors that a container cannot see.
+    // With cgroup version 1, also check `hierarchical_memory_limit`. It includes the limits of
+    // ancestor groups whose folders aren't visible inside a container.
     const hidden = this.#group?.version === 1 ? this.#statistic('hierarchical_memory_limit') : 0
     return Math.min(hidden || Number.POSITIVE_INFINITY, ...limits)
   }

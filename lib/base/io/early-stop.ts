@@ -22,9 +22,10 @@ export function stopEarly(): void {
 
 /**
  * Whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs its own handlers
- * for both signals. Such a handler runs once and restores the default action, but the kernel
- * doesn't apply that action to the first process of a container. So if a signal has arrived, the
- * process is still running, and only one of the two signals still has a handler.
+ * for both signals. Such a handler runs once, and then restores the default action, which would
+ * normally end the process. But the kernel doesn't apply that action to the first process of a
+ * container, so the process keeps running. We can therefore detect the signal by checking whether
+ * one of the two handlers is gone.
  */
 function wasStopped(): boolean {
   try {

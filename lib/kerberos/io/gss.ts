@@ -99,8 +99,8 @@ function release({ context, credential }: Handles): void {
 }
 
 /**
- * Frees abandoned contexts. The other side may disconnect in the middle of an exchange, and then
- * nothing calls `close`.
+ * Frees security contexts that are garbage-collected without having been closed. That happens when
+ * the other side disconnects in the middle of an exchange.
  */
 const ABANDONED = new FinalizationRegistry(release)
 
@@ -167,7 +167,8 @@ class ServerContext extends Context {
         gss.call('gss_accept_sec_context', ...start, client, null, output, null, null, null)
       })
     })
-    // The library answers some tokens with an error token and waits for another attempt.
+    // For some invalid tokens, the library reports no failure, but returns an error token and waits
+    // for another attempt. Treat that as a failed login.
     if (this.client === '') throw new KerberosError('the token has no valid ticket')
     return proof
   }

@@ -151,7 +151,8 @@ export class Library {
     const minor: Out<number> = [0]
     const major = this.#functions[name](minor, ...args)
     if (major >>> ERROR_SHIFT === 0) return
-    // The minor status has the cause. The major one is mostly "Unspecified GSS failure".
+    // Prefer the text of the minor status, which names the cause. The major status usually says
+    // only "Unspecified GSS failure".
     const cause = minor[0] === 0 ? '' : this.#statusText(minor[0], MINOR_STATUS)
     const hasCause = !/^(|Success|Unknown (code|error) 0)$/.test(cause)
     throw new KerberosError(hasCause ? cause : this.#statusText(major, MAJOR_STATUS))

@@ -19,8 +19,8 @@ import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts
  */
 const KDC_LIMIT_MS = 60_000
 /**
- * A ticket is renewed after this share of its lifetime, so log-ins keep working even if the KDC is
- * down for the rest of that lifetime.
+ * A ticket is renewed once this fraction of its lifetime has passed. Renewing so early lets logins
+ * keep working even if the KDC is down for the rest of the lifetime.
  */
 const RENEWAL_SHARE = 0.25
 /**

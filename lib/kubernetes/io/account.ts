@@ -89,7 +89,8 @@ async function configuredAccount(env: Environment): Promise<KubeAccount> {
       const options: RequestOptions = {}
       if (server.protocol === 'https:') await config.applyToHTTPSOptions(options)
       Object.assign(options, certificate.usable(options))
-      // The library's agent would keep the certificate of the first call for ever.
+      // Don't use the agent that the library has set, because it would keep using the certificate
+      // of the first call even after a renewal.
       delete options.agent
       const agent = await agents.agentFor(options)
       return agent === undefined ? options : { ...options, agent }

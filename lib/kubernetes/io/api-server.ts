@@ -30,7 +30,7 @@ interface Call {
   readonly body?: unknown
   readonly type?: string | undefined
   readonly timeoutMs: number
-  /** If true, the call is never retried after a pause. */
+  /** If true, the call isn't retried in the cases that would require waiting first. */
   readonly isSentOnce?: boolean
   /** Ends a watch. */
   readonly signal?: AbortSignal

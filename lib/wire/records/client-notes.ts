@@ -27,7 +27,7 @@ export interface ClientNote {
   /** The names with which the client has logged in, or ''. */
   readonly identity: string
   readonly connectedAgoMs: number
-  /** What would be the cause if the session expired now. */
+  /** The cause that would be reported if the session expired now. */
   readonly cause: ExpiryCause
   /** Why the connection has ended, or '' while it is open. */
   readonly reason: string

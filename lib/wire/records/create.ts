@@ -63,8 +63,8 @@ export function readCreate(type: CreateType, reader: Reader): CreateTxn {
   const acl = readAcls(reader) ?? []
   const named = type === OpCode.create || type === OpCode.create2
   const ephemeral = named ? reader.boolean() : false
-  // CreateTxnV0 of 3.4 has no parentCVersion. We recognise it because either nothing or a 12-byte
-  // digest remains.
+  // ZooKeeper 3.4 writes a shorter record (CreateTxnV0) that has no parentCVersion. We recognise
+  // that record by what is left at this point: either nothing, or only a 12-byte digest.
   const old = type === OpCode.create && (reader.remaining === 0 || reader.remaining === 12)
   const parentCVersion = old ? -1 : reader.int()
   const ttlMs = type === OpCode.createTtl ? reader.longAsNumber() : 0

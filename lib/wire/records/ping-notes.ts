@@ -1,8 +1,9 @@
 /**
  * Numbers that zkcluster members tell each other in the `authinfo` of a PING
- * (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and its learners send
- * it back unchanged. So the two directions use different names. To set up a learner's first lease,
- * notes are also sent on FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
+ * (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and Apache's learners
+ * send it back unchanged. The leader's notes therefore have different names than the learners'
+ * notes, so that an echoed note isn't mistaken for a learner's own. To set up a learner's first
+ * lease, notes are also sent on FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
  */
 import type { Id } from './data.ts'
 import type { QuorumPacket } from './quorum.ts'
@@ -13,13 +14,13 @@ export interface PingNotes {
   /** From the leader: the tree size in bytes at which it refuses further growth. */
   readonly 'tree-limit'?: number
   /**
-   * From the leader, when one of the values has changed: pairs of a member's id and its
-   * `tree-room`.
+   * From the leader: the largest tree that each member can hold, as pairs of a member's id and its
+   * `tree-room`. It is sent only when one of the values has changed.
    */
   readonly 'tree-rooms'?: readonly number[]
   /**
-   * From the leader: the `snapshot-ticket` with which the learner may write a snapshot now, or 0 if
-   * it may not.
+   * From the leader: permission to write a snapshot now. The value repeats the learner's
+   * `snapshot-ticket`, or is 0 if the learner must not write one yet.
    */
   readonly 'snapshot-turn'?: number
   /**
@@ -43,7 +44,11 @@ export interface PingNotes {
    * `server.N` line may last.
    */
   readonly 'unlisted-lease'?: number
-  /** From an observer master: the age of the oldest report of its observers, in milliseconds. */
+  /**
+   * From an observer master (a follower that observers connect to instead of the leader): its
+   * observers report their active sessions to it, and this is the age of the oldest of their latest
+   * reports, in milliseconds.
+   */
   readonly 'observer-lag'?: number
   /**
    * From an observer master that has lost an observer: for how many milliseconds that observer's
@@ -57,8 +62,8 @@ export interface PingNotes {
   /** From an observer master: all observers that hold a lease from it. */
   readonly observer?: readonly number[]
   /**
-   * From the leader: the length of its leases. A leader that sends this note also understands
-   * notices.
+   * From the leader: how long the leases that it grants last. A leader that sends this note also
+   * understands the note `notice`.
    */
   readonly 'lease-length'?: number
   /** From the leader: the length of its longest lease, which a learner of version 0.2 may hold. */
@@ -68,7 +73,7 @@ export interface PingNotes {
    * line may last.
    */
   readonly 'other-leases'?: number
-  /** From a learner: 1 if it sends notices. */
+  /** From a learner: 1 if it may send PINGs on its own initiative (see `notice`). */
   readonly notices?: number
   /**
    * From a learner: marks a PING that the learner sends on its own initiative, rather than as a

@@ -1,13 +1,16 @@
 import type { Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
 
-/** A longer list isn't remembered, because its objects would stay in memory. */
+/**
+ * A list with a longer encoding than this isn't cached, because the cache would keep its many
+ * objects in memory.
+ */
 const REMEMBERED_MAX_BYTES = 2048
 
 /**
  * Caches the last list that was read or written, together with its encoding. An application gives
- * the same ACL to znode after znode, so most lists are converted only once. Equal lists also become
- * the same object, which later stages recognise cheaply.
+ * the same ACL to znode after znode, so most lists are converted only once. Consecutive equal lists
+ * are also returned as the same object, so later code can compare them with `===`.
  */
 export class RepeatedList<T> {
   readonly #encoded = new Writer()

@@ -32,9 +32,10 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Whether `matches` accepts any encoding of `entry`. This serves to check checksums over a whole
- * entry, which versions before 0.3.0 store and send. Returns undefined if the checksum doesn't
- * match but might belong to an encoding that can't be derived from `entry`.
+ * Whether `matches` accepts any of the encodings that the transaction in `entry` can have. This is
+ * needed for the checksums of versions before 0.3.0, which cover the whole entry and so depend on
+ * its encoding. Returns undefined if no encoding matches, but there may be others that can't be
+ * derived from `entry`.
  */
 export function matchesAnyForm(
   entry: Uint8Array,
@@ -47,8 +48,9 @@ export function matchesAnyForm(
 export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
   if (entry === undefined) return 0
   if ((features & Feature.headerChecksum) !== 0) return checksumOf(headerOf(entry))
-  // Send no checksum if the transaction may have other encodings that can't be listed. An older
-  // learner would mistake such an encoding for a different history.
+  // Send no checksum if the transaction may have other encodings that we can't list. If an older
+  // learner had the transaction in such an encoding, the checksums would differ, and it would
+  // wrongly conclude that it has a different history.
   return formsOf(entry) === undefined ? 0 : checksumOf(entry)
 }
 

@@ -152,7 +152,8 @@ function readSingle(type: number, reader: Reader): SingleTxn {
     case OpCode.createSession:
       return { type, timeoutMs: reader.int() }
     case OpCode.closeSession:
-      // Without CloseSessionTxn the body is empty: any bytes left are the digest.
+      // With closeSessionTxn.enabled=false, the transaction has no list of paths. In that case
+      // either nothing is left to read, or only the 12-byte digest.
       return {
         type,
         paths: reader.remaining === 0 || reader.remaining === 12 ? null : paths(reader),
