@@ -55,7 +55,7 @@ export class AdminOperations {
 
   /**
    * Replaces the database with another one, which becomes the newest state. Rejects if this member
-   * isn't a quorum by itself. After a restore, the member needs a moment before it serves clients
+   * isn't the only voter. After a restore, the member needs a moment before it serves clients
    * again.
    */
   async restore(database: Database): Promise<void> {

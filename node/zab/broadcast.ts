@@ -21,11 +21,17 @@ export class Broadcast {
   #lastProposed: Zxid
   #ownDurable: Zxid
   #isDiskQuick = false
-  /** The zxid that `#hasAcked` checks: a field, so that no closure is created for each ack. */
+  /**
+   * The zxid that `#hasAcked` checks. It is passed in a field, because passing it through a closure
+   * would allocate for each ack.
+   */
   #asked: Zxid
   /** The links of all followers. Each is also in one of the next two lists. */
   #followers: readonly LinkId[] = []
-  /** Followers that need every COMMIT, and followers that need only the last one of a run. */
+  /**
+   * The followers that need a COMMIT for every transaction, and those that need only the last
+   * COMMIT when several transactions are committed together.
+   */
   #eachCommit: readonly LinkId[] = []
   #lastCommit: readonly LinkId[] = []
   #observers: readonly LinkId[] = []
@@ -55,9 +61,10 @@ export class Broadcast {
 
   /**
    * Whether the members that acknowledge proposals form a quorum. Two kinds of voters do not
-   * acknowledge proposals: observers that an open reconfig promotes, and voters that observe this
-   * epoch because they promised a later one. Both kinds acknowledge NEWLEADER, so in a new epoch
-   * they can help to commit the open proposals.
+   * acknowledge proposals. The first are observers that an uncommitted reconfig turns into voters.
+   * The second are voters that may only observe in this epoch, because they have promised a later
+   * epoch to another leader. Both kinds acknowledge NEWLEADER, so in a new epoch they can help to
+   * commit the open proposals.
    */
   get canCommit(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => {
@@ -66,7 +73,10 @@ export class Broadcast {
     })
   }
 
-  /** Updates the lists of links. A learner gets all traffic once it has been sent NEWLEADER. */
+  /**
+   * Updates the lists of links. A learner is added once it has been sent NEWLEADER, and from then
+   * on gets the new transactions.
+   */
   refresh(): void {
     const all = [...this.#handles.values()].filter(handle => handle.isAtLeast('syncing'))
     const followers = all.filter(handle => !handle.isObserver)
@@ -83,8 +93,8 @@ export class Broadcast {
     const last = this.#lastOf(entries)
     if (last === undefined) return
     if (config !== undefined && this.#core.members.see(config)) {
-      // Quorums are counted in at most two configurations, so a second open reconfig would replace
-      // the first.
+      // Only one reconfig may be uncommitted at a time. We count quorums in at most two
+      // configurations, so a second reconfig would make us forget the first one's quorum.
       invariant(this.#reconfig === undefined, 'one reconfig is open at a time')
       invariant(entries.length === 1, 'a reconfig is proposed alone')
       this.#reconfig = { zxid: last, config }
@@ -107,7 +117,7 @@ export class Broadcast {
     let last = this.#lastProposed
     for (const { zxid } of entries) {
       if (zxid !== last + 1n) {
-        // The leader must not build on a gap or a repeated zxid.
+        // Step down, because a history with a gap or a repeated zxid must not be proposed.
         this.#core.leave(`proposal ${hex(zxid)} does not follow ${hex(last)}`)
         return undefined
       }
@@ -144,8 +154,8 @@ export class Broadcast {
   }
 
   /**
-   * Reports an ack for the metrics, for one proposal in `ackTimedEvery`. `by` has acknowledged the
-   * proposals after `before`, up to `zxid`.
+   * Reports an ack to the latency metrics. Only one proposal in every `ackTimedEvery` is sampled.
+   * The member `by` has just acknowledged the proposals after `before`, up to `zxid`.
    */
   #time(by: PeerId, before: Zxid, zxid: Zxid): void {
     const { history, options } = this.#core
@@ -153,14 +163,14 @@ export class Broadcast {
     const timed = (zxid - BigInt(counterOf(zxid) % options.ackTimedEvery)) as Zxid
     if (counterOf(timed) === 0 || timed <= before || timed <= history.delivered) return
     const index = history.indexAfter((timed - 1n) as Zxid)
-    // The zxids between two epochs belong to no proposal.
+    // The sampled zxid may lie between two epochs, in which case there is no proposal to report.
     if (index < history.count) this.#core.emit({ do: 'acked', by, entry: history.at(index) })
   }
 
   /**
-   * Commits in zxid order. Stops at the first proposal that lacks a quorum in any configuration
-   * that counts. Besides after an ack, call this method when earlier acks of a learner begin to
-   * count, or when a smaller quorum becomes enough.
+   * Commits proposals in zxid order. It stops at the first one that lacks a quorum in the current
+   * configuration, or in a proposed one. Call this method after every ack. Also call it when a
+   * learner's earlier acks begin to count, and when the quorum becomes smaller.
    */
   commit(): void {
     const { history } = this.#core
@@ -231,8 +241,8 @@ export class Broadcast {
   }
 
   /**
-   * Chooses the next leader, which is this member if it may stay, and otherwise the voter with the
-   * longest log (quorum.md "Committing a reconfiguration").
+   * Chooses the next leader, which is this member if the new configuration still allows it to lead,
+   * and otherwise the voter with the longest log (quorum.md "Committing a reconfiguration").
    */
   designate(config: Membership, zxid: Zxid): PeerId {
     const { me, members } = this.#core

@@ -1,8 +1,8 @@
 /**
  * Decides which members an election passes over, meaning that it doesn't vote for them, because
  * they have just failed to lead (decision 18). A member is passed over only while the other voters
- * are a quorum without it, and only for a limited time: it may be the only reachable member with
- * the newest history.
+ * are a quorum without it. This also lasts only for a limited time, because that member may be the
+ * only reachable one with the newest history.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -10,7 +10,10 @@ import { isQuorumOfAll } from './quorum.ts'
 
 export class Candidates {
   readonly #core: Core
-  /** `Stance.passesOver` of each member that was heard in this election. */
+  /**
+   * For each member that was heard in this election, the candidates that it refuses to vote for
+   * (`Stance.passesOver`).
+   */
   readonly #objections = new Map<PeerId, number>()
   #passedOver: readonly PeerId[] = []
   #isPatienceOver = false
@@ -20,8 +23,8 @@ export class Candidates {
   }
 
   /**
-   * The members that this one passes over because it has itself seen them fail to lead, as bits for
-   * `Stance.passesOver`.
+   * The members that this member won't vote for because it has itself seen them fail to lead. They
+   * are encoded as a bit mask for `Stance.passesOver`.
    */
   get ownObjections(): number {
     const own = this.#passedOver.filter(id => this.#core.failedLeaders.has(id))
@@ -41,11 +44,13 @@ export class Candidates {
     const { disk, failedLeaders, members, options } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
       isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
-    // A vote for a candidate that too many others pass over would only block the election.
+    // Also skip a candidate that so many other voters reject that it can't get a quorum. Voting for
+    // it would only block the election.
     const isBlocked = (candidate: PeerId): boolean =>
       !isQuorum(id => ((this.#objections.get(id) ?? 0) & this.#bitOf(candidate)) === 0)
-    // A member that has lost its disk votes only once it has heard every voter. Passing one over
-    // would undo that, and the writes that only this voter still holds could be lost.
+    // A member that has lost its disk passes no candidate over. Such a member waits to hear from
+    // every voter before it votes, so that it finds the newest history. Ignoring one voter would
+    // defeat that, and the writes that only that voter still holds could be lost.
     const hasLostDisk = disk.isBlank || disk.hasHeardAll
     const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver && !hasLostDisk
     const passedOver: PeerId[] = []
@@ -62,7 +67,7 @@ export class Candidates {
   }
 
   /**
-   * Makes all members candidates again if no leader has been found in time without those that were
+   * Makes all members candidates again if the election has taken too long while some of them were
    * passed over. Returns whether it did so.
    */
   readmitAfter(elapsedMs: number): boolean {

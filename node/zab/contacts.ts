@@ -4,8 +4,8 @@ import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
 /**
- * A member counts as away after this many votes without an answer, because a member with a leader
- * answers every vote.
+ * A member counts as unreachable once it has left this many of our votes unanswered. A member that
+ * has a leader would have answered every one of them.
  */
 const UNANSWERED_MAX = 3
 /** The most members that are tracked, which is more than any ensemble has. */
@@ -13,8 +13,8 @@ const CONTACTS_MAX = 1024
 
 interface Contact {
   /**
-   * True if the member sends no disk report, and therefore reads none either. That applies to
-   * Apache and to version 0.1.0.
+   * True if the member doesn't support disk reports, the descriptions of their data that members
+   * attach to their votes. That applies to Apache and to zkcluster 0.1.0.
    */
   readonly isApache: boolean
   readonly hasLeader: boolean
@@ -37,9 +37,9 @@ export class Contacts {
   }
 
   /**
-   * Whether the member's process seems to have ended. We can't tell for Apache's members, because
-   * they close all election connections in a reconfig, and open their quorum port only once they
-   * lead.
+   * Whether the member's process seems to have ended. We can't tell for Apache's members, because a
+   * running one can look the same: it closes all election connections in a reconfig, and opens its
+   * quorum port only once it leads.
    */
   hasExited(id: PeerId): boolean {
     return this.#unreachable.has(id) && this.#leftAsOurs.has(id)
@@ -72,14 +72,17 @@ export class Contacts {
     }
   }
 
-  /** Whether this member is looking for a leader, and no member that has one answers. */
+  /**
+   * Whether this member is looking for a leader and gets no answer from any member that has a
+   * leader.
+   */
   get isCutOff(): boolean {
     return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
   }
 
   /**
-   * Whether the member doesn't answer when a voter asks about its contact with its leader
-   * (`Stance`).
+   * Whether the member is unable to tell other voters if it still hears from its leader (`Stance`).
+   * That is true of Apache and of versions before 0.5.0.
    */
   givesNoStance(id: PeerId): boolean {
     return this.#withoutStance.has(id)
@@ -89,7 +92,10 @@ export class Contacts {
     return this.#contacts.get(id)?.isApache === true
   }
 
-  /** The Apache voters, if they are a quorum by themselves. */
+  /**
+   * Returns the voters that run Apache if they form a quorum by themselves, and otherwise
+   * undefined.
+   */
   apacheQuorum(rules: readonly QuorumRule[]): readonly PeerId[] | undefined {
     const isApache = (id: PeerId): boolean => this.isApache(id)
     return rules.find(rule => isQuorum(rule, isApache))?.voters.filter(isApache)

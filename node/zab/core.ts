@@ -1,6 +1,7 @@
 /**
- * What all roles of one member share, and the effects of a step. Each part owns its state: roles
- * change it only through the transitions of that part.
+ * The state that all roles of one member share, and the effects that the current step has produced.
+ * The state is divided among several objects, and roles change it only by calling the methods of
+ * the object that owns it.
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
 import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
@@ -69,7 +70,10 @@ export class Core {
   #configText: string
   #configOf: Membership
   #out: Effect[] = []
-  /** The lists of the last `send` and `append` in `#out`. */
+  /**
+   * The packets of the last `send` effect in `#out`, and the entries of the last `append` effect.
+   * Consecutive calls add to these lists instead of creating new effects.
+   */
   #sent: QuorumPacket[] = []
   #appended: Entry[] = []
 
@@ -168,7 +172,10 @@ export class Core {
     return ++this.#counter
   }
 
-  /** A pause below `mostMs` that differs between members and between calls. */
+  /**
+   * Returns the length of a pause, which is below `mostMs`. It differs between members and between
+   * calls, so that members don't all act at the same moment.
+   */
   jitterMs(mostMs: number): number {
     const mixed = Math.imul(this.me * 31 + this.nextNumber(), 0x9e3779b1) >>> 8
     return mostMs <= 0 ? 0 : mixed % mostMs
@@ -195,7 +202,8 @@ export class Core {
   }
 
   /**
-   * Called when a leader with a quorum serves this member. Earlier failures no longer count then.
+   * Called when this member has been synchronised by a leader that has a quorum. It forgets which
+   * leaders have failed earlier.
    */
   onServed(epoch: number): void {
     this.quorumWait.reset()
@@ -231,8 +239,9 @@ export class Core {
   }
 
   /**
-   * Judges the known disks. Only members of the configuration count. With an oracle each of two
-   * voters may have continued alone, and then the later epoch wins.
+   * Decides which members may lead, based on the disk reports of the members in the configuration.
+   * With an oracle, each of two voters may have continued alone. In that case the voter with the
+   * later epoch wins.
    */
   judge(): Verdict {
     const { disk, me, members, options } = this
@@ -248,19 +257,20 @@ export class Core {
   }
 
   /**
-   * Tells the administrator why this member waits. A reason is logged again only if its kind has
-   * changed.
+   * Tells the administrator why this member is waiting. To avoid repeats, the reason is logged only
+   * if its `kind` differs from the previous one.
    */
   ask(kind: AdminQuestion['kind'], text: string): void {
     const former = this.survey.question
     this.survey.ask({ kind, text })
     if (former?.kind !== kind) this.warn(kind, { why: text })
-    // Ends read-only service, which may have begun before any other member was heard.
+    // Stop serving read-only clients, because this member's data is now in doubt. It may have begun
+    // to serve them before it heard from any other member.
     if (former === undefined && kind !== 'data is lost')
       this.emit({ do: 'endReadOnly', reason: kind })
   }
 
-  /** Refuses to follow this leader again until its state changes. */
+  /** Refuses to follow the leader in `decision`, until that leader's epoch or history changes. */
   stayOut(decision: Decision, what: string, isDifferent: boolean): void {
     this.survey.refuse(decision, isDifferent)
     const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
@@ -268,15 +278,18 @@ export class Core {
     this.ask('stays out', questionText(`${what} (leader: member ${decision.leader})`, this.disks()))
   }
 
-  /** Makes the ensemble id final, because an established leader has it. */
+  /**
+   * Marks the ensemble id as final, meaning that no later leader may choose another one. Called
+   * once a leader with this id has a quorum.
+   */
   confirmEnsemble(): void {
     if (!this.disk.confirmIdentity()) return
     this.persist([{ step: 'ensembleId', id: this.disk.ensembleId }], [])
   }
 
   /**
-   * Records the delivered transactions as committed, which they are while an established leader has
-   * a quorum.
+   * Records on disk that the transactions applied to the tree are committed. That is only true
+   * while an established leader has a quorum, so call it only then.
    */
   rememberCommitted(): void {
     const { delivered } = this.history
@@ -304,8 +317,8 @@ export class Core {
    * Sets the last seen configuration to that of the newest reconfig in the transaction log, unless
    * that reconfig is already in force. Call this after `OwnDisk.load`. After a crash, the
    * configuration file and the log may disagree. The file is written before the reconfig's
-   * transaction, so it may exist without that transaction. The log may also hold a reconfig whose
-   * file was lost.
+   * transaction is logged, so a crash can leave the file without the transaction. The log may also
+   * hold a reconfig whose file was lost.
    */
   alignProposal(): void {
     const { history, members } = this
@@ -342,8 +355,9 @@ export class Core {
   }
 
   notification(vote: Vote, state: SenderState, stance: Stance = NO_STANCE): Notification {
-    // Sends only the proven configuration. Members learn a newer one from members that have proof
-    // of it.
+    // Announce only the configuration that this member knows to be committed from its own history.
+    // If it has merely heard of a newer one, it leaves announcing that to the members that have
+    // proof.
     if (this.#configOf !== this.members.proven) {
       this.#configOf = this.members.proven
       this.#configText = printMembership(this.#announced(this.#configOf))
@@ -355,11 +369,11 @@ export class Core {
   }
 
   /**
-   * Returns the configuration to announce in votes. A pinned observer announces version 0, unless
-   * the version comes from a reconfig. The reason is that an Apache voter with reconfig disabled
-   * stays at version 0, and restarts its election for every vote with a higher version. It skips
-   * the restart only if all addresses resolve as before, which they don't after a pod has been
-   * replaced.
+   * Returns the configuration to announce in votes. An observer with `observer.pinned` announces
+   * version 0, unless the version comes from a reconfig. This keeps it from disturbing Apache
+   * voters that have reconfig disabled. Such a voter stays at version 0, and restarts its election
+   * for every vote with a higher version. It skips the restart only if all addresses resolve to the
+   * same IPs as before, which isn't the case after a pod has been replaced.
    */
   #announced(config: Membership): Membership {
     const isStatic = counterOf(config.version as Zxid) === 0
@@ -390,8 +404,8 @@ export class Core {
   }
 
   /**
-   * Drops a reported configuration that turned out to belong to another history. The committed
-   * voters then count again.
+   * Forgets a configuration that another member had reported, because it turned out to belong to a
+   * different history. Quorums are then counted in this member's own committed configuration again.
    */
   refuteHeard(): void {
     const { committed, proven } = this.members
@@ -422,7 +436,10 @@ export function ackPacket(zxid: Zxid): QuorumPacket {
   return packet(PacketType.ack, zxid)
 }
 
-/** The zxid that names an epoch in NEWLEADER, LEADERINFO and other packets. */
+/**
+ * Returns the zxid that stands for an epoch in NEWLEADER, LEADERINFO and other packets. Its counter
+ * is 0.
+ */
 export function epochZxid(epoch: number): Zxid {
   return makeZxid(epoch, 0)
 }

@@ -1,8 +1,9 @@
 /**
- * Saves work for the followers that the leader doesn't need for a quorum. These spared followers
- * get each proposal together with its commit. So they wake up once for a write instead of twice,
- * and no commit waits for them to log it (`LogWriter.flushLater`). When a commit is late, proposals
- * go to all followers at once.
+ * Saves work for the followers that the leader doesn't need for a quorum. We call them spared
+ * followers. The leader holds each proposal back from them, and sends it together with its commit.
+ * So they wake up once for a write instead of twice, and no commit waits for them to log it
+ * (`LogWriter.flushLater`). If a commit takes too long, the leader goes back to sending proposals
+ * to all followers immediately.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
@@ -11,16 +12,20 @@ import { AlarmName, type Entry, type LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** The credits that a late commit costs. Every commit earns one credit, up to a maximum. */
+/**
+ * How much a late commit subtracts from `#credit`. Every commit adds one, up to a maximum, and no
+ * follower is spared while the balance is negative.
+ */
 const LATE_COST = 200
 const CREDIT_MAX = 1000
 /**
- * With this many writes in flight, no follower is spared, because each wake-up then has enough
- * work.
+ * With this many writes in flight, all followers get their proposals immediately. Holding them back
+ * would save little, because a follower then handles many packets each time it wakes up.
  */
 const BUSY_IN_FLIGHT = 8
 /**
- * The choice of which followers to spare lasts for this factor times `deferAfterCommits` commits.
+ * The leader keeps its choice of spared followers for `TERM_FACTOR * deferAfterCommits` commits,
+ * and then chooses again.
  */
 const TERM_FACTOR = 32
 
@@ -41,11 +46,20 @@ export class DeferredProposals {
   #spared: readonly LinkId[] = []
   /** The last zxid that was sent to the spared followers. */
   #sentTo: Zxid
-  /** The proposal that must be committed when the alarm fires, or undefined if no alarm is set. */
+  /**
+   * The zxid of a proposal that should be committed by the time the alarm fires. If it isn't, the
+   * commit is late. Undefined if no alarm is set.
+   */
   #watched: Zxid | undefined = undefined
-  /** While the credit is negative, no follower is spared. */
+  /**
+   * A balance that grows with each commit and drops sharply with each late one. While it is
+   * negative, all followers get their proposals immediately.
+   */
   #credit = 0
-  /** Commits left until followers are chosen, or until the current choice ends. */
+  /**
+   * The number of commits until the leader next chooses which followers to spare, or until its
+   * current choice expires.
+   */
   #left: number
 
   constructor(core: Core, lastProposed: Zxid) {
@@ -54,7 +68,10 @@ export class DeferredProposals {
     this.#left = core.options.deferAfterCommits
   }
 
-  /** Sets the followers that get proposals from now on. They must already have all earlier ones. */
+  /**
+   * Sets the followers that get proposals from now on. They must already have been sent all earlier
+   * proposals.
+   */
   follow(followers: readonly LearnerHandle[]): void {
     const links = followers.map(({ link }) => link)
     this.#spared = this.#spared.filter(link => links.includes(link))
@@ -63,8 +80,8 @@ export class DeferredProposals {
   }
 
   /**
-   * Sends the spared followers what they lack, and from now on sends proposals to all followers at
-   * once.
+   * Sends the proposals that were held back from the spared followers. From now on, all followers
+   * get each proposal immediately.
    */
   askAll(): void {
     const { history } = this.#core
@@ -86,7 +103,10 @@ export class DeferredProposals {
     else this.#watch(entry.zxid)
   }
 
-  /** Sends the spared followers their proposal. Call this before the entry's COMMIT is sent. */
+  /**
+   * Sends the PROPOSAL for `entry` to the followers from which it was held back. Call this before
+   * the entry's COMMIT is sent.
+   */
   beforeCommit(entry: Entry): void {
     if (this.#spared.length === 0 || entry.zxid <= this.#sentTo) return
     this.#send(this.#spared, entry)
@@ -111,8 +131,8 @@ export class DeferredProposals {
   }
 
   /**
-   * Called every half tick. Brings the end of the current choice of followers closer, because it
-   * would otherwise last for hours if commits are rare.
+   * Called every half tick. It makes the current choice of spared followers expire sooner. That
+   * choice lasts for a number of commits, so it could otherwise last for hours if commits are rare.
    */
   onTick(): void {
     if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits
@@ -124,7 +144,8 @@ export class DeferredProposals {
    */
   #choose(): void {
     const { history, me, members, options } = this.#core
-    // An open reconfig needs the acks of two quorums.
+    // Spare no follower if the feature is off, or during a reconfig, which needs acks from a quorum
+    // of both configurations.
     if (options.deferAfterCommits === 0 || members.rules.length > 1) return
     const asked = new Set<PeerId>([me])
     const isQuorum = (): boolean => isQuorumOfAll(members.rules, id => asked.has(id))

@@ -4,17 +4,21 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Entry } from './inputs.ts'
 
 const CHUNK_BYTES: number = 256 << 10
-/** The most spare chunks that are kept, which is enough for the largest usual entry. */
+/**
+ * The maximum number of unused chunks that are kept for reuse. They are enough for the largest
+ * entry that normally occurs.
+ */
 const SPARE_CHUNKS_MAX = 5
 const FIRST_SLOTS = 64
 /** Memory that an entry takes in addition to its bytes. */
 const SLOT_BYTES = 20
 
 /**
- * Stores entries as bytes in a few chunks, oldest first. There is an entry for every transaction.
- * As objects, they would live just long enough to be moved to V8's old generation and then die,
- * which is the most expensive case for the garbage collector. An entry continues from one chunk
- * into the next, so all chunks have one size, and a full history reuses them instead of allocating.
+ * Stores the entries of recent transactions as bytes in a few large chunks, oldest first. If each
+ * entry were an object, it would live just long enough to be moved to V8's old generation and then
+ * die, which is the most expensive case for the garbage collector. An entry may span several
+ * chunks, so all chunks can have the same size. Once the history is full, old chunks are reused and
+ * nothing is allocated.
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)
@@ -55,7 +59,9 @@ export class DeliveredEntries {
     return this.#zxids[this.#slot(index)]! as Zxid
   }
 
-  /** The index-th oldest entry, with its own copy of the bytes. */
+  /**
+   * Returns the entry at `index`, where 0 is the oldest. The result has its own copy of the bytes.
+   */
   at(index: number): Entry {
     const slot = this.#slot(index)
     const zxid = this.#zxids[slot]! as Zxid
@@ -107,7 +113,8 @@ export class DeliveredEntries {
     this.#count--
     this.#sizeBytes -= newest.bytes.length + SLOT_BYTES
     this.#end = this.#offsets[slot]!
-    // A chunk that becomes empty here is written to again.
+    // Keep the chunk in which the first removed entry begins, even if it is now empty, because the
+    // next entry is written there.
     this.#chunks.length = this.#chunkOf[slot]! - this.#firstChunk + 1
     if (this.#count === 0) this.clear()
     return newest

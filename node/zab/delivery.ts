@@ -1,7 +1,8 @@
 /**
- * What a learner delivers after UPTODATE (quorum.md "Learner synchronisation"): the history, which
- * may be long, and transactions that are committed meanwhile. It delivers them in slices, so that
- * the member answers pings in between. Clients are served only after all of it is delivered.
+ * Delivers a learner's backlog after UPTODATE (quorum.md "Learner synchronisation"), which means
+ * applying it to the tree. The backlog is the history from the leader, which may be long, plus any
+ * transactions that are committed meanwhile. It is delivered in slices, so that the member can
+ * answer pings in between. Clients are served only once the whole backlog is delivered.
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, type Zxid } from '../../lib/wire/ids.ts'
@@ -27,8 +28,9 @@ export class Delivery {
   }
 
   /**
-   * Delivers up to `upTo`, which may grow from one call to the next. Returns false if the rest does
-   * not fit into one turn; in that case it sets the alarm `catchUp`.
+   * Delivers up to `upTo`, which may grow from one call to the next. Returns false if there is too
+   * much to deliver in one turn of the event loop. In that case it sets the alarm `catchUp`, so
+   * that delivery continues later.
    */
   proceed(upTo: Zxid): boolean {
     const { history, options } = this.#core
@@ -51,8 +53,8 @@ export class Delivery {
   }
 
   /**
-   * Returns the configuration that NEWLEADER named, unless its reconfig is still open or a newer
-   * one was just delivered.
+   * Returns the configuration that came with NEWLEADER, if it should be put into force now. Returns
+   * undefined if its reconfig isn't committed yet, or if a newer reconfig has just been delivered.
    */
   configInForce(named: Membership | undefined): Membership | undefined {
     const isOpen = named !== undefined && isOpenReconfig(named, this.#core.history.delivered)
@@ -66,10 +68,11 @@ function newer(one: Membership | undefined, other: Membership | undefined): Memb
 }
 
 /**
- * Whether every transaction of the epochs before `epoch` that will ever be committed is delivered.
- * A leader sends them before NEWLEADER, as committed. But an Apache observer master starts serving
- * before it has delivered all of them itself. With such a master, only a delivered transaction of
- * `epoch` proves that none is missing.
+ * Whether this member has delivered everything from before `epoch`, so that no more transactions of
+ * earlier epochs can arrive. That is normally true, because a leader sends them all before
+ * NEWLEADER, as committed. But an Apache observer master starts serving before it has delivered all
+ * of them itself. With such a master, only a delivered transaction of `epoch` proves that none is
+ * missing.
  */
 export function isHistoryWhole(history: History, epoch: number, isMasterSlow: boolean): boolean {
   const { delivered, nextToDeliver } = history

@@ -20,12 +20,16 @@ export interface Envelope {
 
 export type Facts = Readonly<Record<string, string | number | bigint | undefined>>
 
-/** A change that must be durable before the next one begins. */
+/**
+ * One change to the disk, in a sequence where each change must be durable before the next one
+ * begins.
+ */
 export type Step =
   /**
-   * Truncate the log after `log` and delete every snapshot above `tree` (ZOOKEEPER-4837). `tree` is
-   * at most `log`. If the tree in memory is ahead of `tree`, rebuild it as of that zxid. Fails with
-   * `notTruncated` unless both zxids are transactions on disk.
+   * Truncate the transaction log after the zxid `log`, and delete every snapshot that is newer than
+   * the zxid `tree` (ZOOKEEPER-4837). `tree` is at most `log`. If the tree in memory is ahead of
+   * `tree`, rebuild it as of that zxid. Fails with `notTruncated` unless both zxids are
+   * transactions on disk.
    */
   | { readonly step: 'truncate'; readonly log: Zxid; readonly tree: Zxid }
   /**
@@ -60,8 +64,8 @@ export interface Call {
   readonly attempt: number
   readonly port: 'quorum' | 'observerMaster'
   /**
-   * If true, the connection only tests whether the machine is reachable, even if its process is
-   * paused.
+   * If true, the connection is only a probe of whether the other machine is reachable. The kernel
+   * accepts it even while the member's process is paused.
    */
   readonly isProof: boolean
 }
@@ -71,7 +75,10 @@ export type Effect =
       readonly do: 'notify'
       readonly to: readonly PeerId[]
       readonly notification: Notification
-      /** The reports of the recipients, to which the report in the notification is adapted. */
+      /**
+       * The disk reports that the recipients have sent. The report in the notification is adapted
+       * to each recipient (`reportFor`).
+       */
       readonly heard: Disks
     }
   /**
@@ -104,7 +111,8 @@ export type Effect =
    * `maxEntries`, and stop after the entry that exceeds `maxBytes`. If `after` is not in the log,
    * start after the newest transaction below it. Answer with `logRead` and the same token once the
    * link has accepted everything that was sent before. If the link is closed, do not answer. With
-   * `isLimited`, refuse when a snapshot is cheaper (quorum.md "DIFF, TRUNC or SNAP").
+   * `isLimited`, answer without transactions if sending a snapshot would be cheaper
+   * (quorum.md "DIFF, TRUNC or SNAP").
    */
   | {
       readonly do: 'readLog'
@@ -131,8 +139,9 @@ export type Effect =
       readonly member?: PeerId | undefined
     }
   /**
-   * Append to the log. When durable, send one ACK per entry to `ackTo`, if that link is still open,
-   * and report `durable`. With `isRun`, the ACK of the last durable entry is enough.
+   * Append the entries to the transaction log. Once they are durable, report `durable`, and send
+   * one ACK per entry to `ackTo` if that link is still open. With `isRun`, send only one ACK, for
+   * the last durable entry.
    */
   | {
       readonly do: 'append'
@@ -151,8 +160,9 @@ export type Effect =
       readonly thenSend: readonly Envelope[]
     }
   /**
-   * Record beside the data that everything up to here was committed, once it is durable here too.
-   * Nothing waits for this record; a crash may lose its latest updates.
+   * Record on disk that all transactions up to `committed` were committed, once they are durable in
+   * this member's log. The record is written in the background, so a crash may lose its latest
+   * updates.
    */
   | { readonly do: 'remember'; readonly committed: Zxid; readonly lineage: Lineage }
   /** Apply committed transactions to the tree, in order. They may not be durable here yet. */
@@ -172,11 +182,15 @@ export type Effect =
   | { readonly do: 'setAlarm'; readonly name: AlarmName; readonly afterMs: number }
   | { readonly do: 'clearAlarm'; readonly name: AlarmName }
   /**
-   * The other of two voters is away: ask the oracle whether this one may continue alone. Do not use
-   * an earlier verdict. Answer with `oracle` and the same token. No answer means no.
+   * Ask the oracle whether this member may continue alone, because the other of the two voters is
+   * unreachable. Do not reuse an earlier answer. Answer with `oracle` and the same token. If no
+   * answer comes, the member may not continue.
    */
   | { readonly do: 'askOracle'; readonly token: number }
-  /** A role begins. Clients are not served until `serve`; `looking` ends all service at once. */
+  /**
+   * A role begins. Clients must not be served until the effect `serve` follows. If the role is
+   * `looking`, stop serving them at once.
+   */
   | {
       readonly do: 'become'
       readonly role: Role
@@ -184,9 +198,9 @@ export type Effect =
       readonly reason: string
     }
   /**
-   * The role is established in `epoch`, so the tree is synchronised and clients may be served.
-   * `isHistoryWhole` says that every transaction of earlier epochs that will ever be committed has
-   * been delivered.
+   * The role is established in `epoch`, so the tree is synchronised and clients may be served. If
+   * `isHistoryWhole` is true, the tree has all transactions of earlier epochs, and no more of them
+   * can arrive.
    */
   | {
       readonly do: 'serve'
@@ -196,7 +210,7 @@ export type Effect =
     }
   /** Stop serving reads, because this member's tree may be the wrong one. */
   | { readonly do: 'endReadOnly'; readonly reason: string }
-  /** The recovery that an input `recover` ordered is durable. */
+  /** The recovery that was requested with the input `recover` is now durable. */
   | { readonly do: 'recovered' }
   /**
    * On the leader, no further `propose` will be accepted, because a hand-over is about to happen.
@@ -210,8 +224,8 @@ export type Effect =
       readonly packet: QuorumPacket
     }
   /**
-   * Sessions that a learner has heard from (data of its PING reply). A follower that is an observer
-   * master adds them to those that it has heard from itself.
+   * Report the sessions that a learner has heard from, as listed in its reply to a PING. If this
+   * member is an observer master, it adds them to the sessions that it reports to the leader.
    */
   | {
       readonly do: 'touch'
@@ -226,11 +240,15 @@ export type Effect =
    * then clear that list.
    */
   | { readonly do: 'answerPing'; readonly link: LinkId; readonly zxid: Zxid }
-  /** On a learner, the leader's answer to the oldest open sync or revalidation. */
+  /**
+   * On a learner, pass on the leader's answer to the oldest unanswered sync or session
+   * revalidation.
+   */
   | { readonly do: 'answered'; readonly packet: QuorumPacket }
   /**
-   * This configuration is in force now: update files, addresses, links and `/zookeeper/config`.
-   * Without `isProven`, it was only reported by another member, and only the addresses are updated.
+   * This configuration is in force now: update files, addresses, links and `/zookeeper/config`. If
+   * `isProven` is false, we know the configuration only from another member's report, so update
+   * only the addresses.
    */
   | { readonly do: 'activate'; readonly membership: Membership; readonly isProven: boolean }
   /**

@@ -36,12 +36,16 @@ function compareVotes(a: Vote, b: Vote): number {
   return a.leader === b.leader ? 0 : a.leader > b.leader ? 1 : -1
 }
 
-/** Whether two ballots count together (quorum.md "Election rounds"). */
+/**
+ * Whether two ballots support the same leader, so that they count towards the same quorum
+ * (quorum.md "Election rounds").
+ */
 function agrees(a: Ballot, b: Ballot): boolean {
   if (a.state === SenderState.looking || b.state === SenderState.looking) {
     return a.round === b.round && compareVotes(a, b) === 0
   }
-  // Members of an established ensemble remember different zxids and rounds (ZOOKEEPER-1732, 1805).
+  // Don't require equal zxids and rounds from members of an established ensemble, because they may
+  // remember different ones for the same leader (ZOOKEEPER-1732, 1805).
   if (a.leader !== b.leader) return false
   return (a.version === 0) !== (b.version === 0) || a.peerEpoch === b.peerEpoch
 }
@@ -53,8 +57,9 @@ function agrees(a: Ballot, b: Ballot): boolean {
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 /**
- * The number of `notify` alarms after which the member may ask for an administrator's decision.
- * Before that, reports from different moments may contradict each other.
+ * The number of `notify` alarms after which the member may ask for an administrator's decision. It
+ * waits that long because the first disk reports were made at different moments, and may show a
+ * conflict that doesn't exist.
  */
 const QUESTION_TURN = 3
 /**
@@ -67,7 +72,10 @@ export class Election {
   readonly #core: Core
   readonly #unreachable: ReadonlySet<PeerId>
   readonly #received = new Map<PeerId, Ballot>()
-  /** Ballots of members that are not looking, whatever their round. */
+  /**
+   * The ballots of members that already follow or lead. They count regardless of their election
+   * round.
+   */
   readonly #established = new Map<PeerId, Ballot>()
   /** The state of each member that was heard in this election. */
   readonly #heard = new Map<PeerId, SenderState>()
@@ -125,7 +133,8 @@ export class Election {
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
-    // Every voter that can be reached has been heard by now.
+    // Check the votes again. Every reachable voter has answered by now, so we can stop waiting for
+    // the others.
     this.#evaluate()
     if (this.#decided !== undefined) return
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
@@ -153,9 +162,9 @@ export class Election {
   }
 
   /**
-   * This member's first vote. If this member is itself passed over, the vote names no leader. It
-   * keeps the member's epoch and zxid, so the member still supports only candidates whose history
-   * is at least as new.
+   * This member's first vote. If this member has just failed to lead and isn't a candidate, the
+   * vote names no leader. The vote keeps the member's epoch and zxid, so the member still supports
+   * only candidates whose history is at least as new.
    */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
@@ -163,7 +172,10 @@ export class Election {
     return this.#disks.votesForLostHistory.reduce((a, b) => (this.#isBetter(b, a) ? b : a), own)
   }
 
-  /** The candidates have changed. Votes for the best of them, or for `start` if none is better. */
+  /**
+   * Votes again after the set of candidates has changed. The vote goes to the best candidate, or is
+   * `start` if no candidate beats that.
+   */
   #voteAgain(start: Vote, reason: string): void {
     if (this.#core.disk.isBlank) return
     const votes = [...this.#received.values()].filter(each => each.state === SenderState.looking)
@@ -177,11 +189,12 @@ export class Election {
   }
 
   /**
-   * Joins a leader that would have a quorum if the voters that are looking joined it. Perhaps a
-   * link broke, or the leader was slow to open its port. Without this member the leader would give
-   * up and be elected again. The leader's own claim isn't enough, because an address in the
-   * configuration may be wrong. This member must have elected that leader in the same round, or
-   * both must be known to belong to the same ensemble. Returns whether there is such a leader.
+   * Joins a leader that would have a quorum if the voters that are looking joined it. A leader can
+   * be short of a quorum because a link broke, or because it was slow to open its port. If this
+   * member didn't join, the leader would give up, only to be elected again. The leader's own claim
+   * isn't enough, because an address in the configuration may be wrong. So this member must also
+   * have elected that leader in the same round, or both must be known to belong to the same
+   * ensemble. Returns whether there is such a leader.
    */
   #joinInNeed(): boolean {
     const { disk, survey, voting } = this.#core
@@ -233,8 +246,9 @@ export class Election {
   }
 
   /**
-   * Handles a member's disk report. Votes for a member that turns out to be unfit are taken back.
-   * That is safe, because safety depends on the promises made in the discovery phase, not on votes.
+   * Handles a member's disk report. If the report shows that a candidate lacks acknowledged data,
+   * this member withdraws its vote for that candidate. That is safe, because safety depends on the
+   * promises made in the discovery phase, not on votes.
    */
   onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
@@ -247,8 +261,8 @@ export class Election {
       const start = changed === 'ownVote' ? this.#ownVote() : this.#proposal
       this.#voteAgain(start, 'what the disks hold')
     }
-    // Don't decide on a voter's report alone. Its vote is handled next, and may be better than the
-    // current proposal.
+    // Don't end the election yet because of a voter's disk report. The vote in the same
+    // notification is handled next, and may be better than the current proposal.
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
   }
 
@@ -318,7 +332,10 @@ export class Election {
     this.#evaluate()
   }
 
-  /** Votes for the best remaining history, once this member has got its vote back. */
+  /**
+   * Votes for the candidate with the best history. Called when this member, which has lost data, is
+   * allowed to vote again.
+   */
   #helpTheBest(): void {
     const { voting } = this.#core
     const overheard = this.#disks.regainVoteByAll()
@@ -353,8 +370,9 @@ export class Election {
   }
 
   /**
-   * Whether one vote beats another. A fit candidate beats any unfit one, so a history with only
-   * newer sessions never outvotes one with data.
+   * Whether `vote` beats `than`. A candidate that has all acknowledged znode changes beats any that
+   * lacks some. So a member whose zxid is higher only because it has opened and closed sessions
+   * never wins against one that has the data.
    */
   #isBetter(vote: Vote, than: Vote): boolean {
     const { me, members, survey } = this.#core
@@ -386,12 +404,13 @@ export class Election {
   }
 
   /**
-   * Whether a quorum of any known configuration follows an established leader. One configuration is
-   * enough, because following is always safe. If both had to agree, a member that has seen a
-   * reconfig which the others never committed would stay out for ever. With an oracle, one of two
-   * voters leads alone. If this member has just seen the leader fail, the quorum must also confirm
-   * that the leader serves them. Otherwise the voters that leave that leader would keep drawing
-   * each other back to it.
+   * Whether a quorum of any known configuration follows an established leader. A quorum in one
+   * configuration is enough, because following a leader is always safe. If we required one in both
+   * the committed and the proposed configuration, a member that has seen a reconfig which the
+   * others never committed would stay out for ever. With an oracle, one of two voters leads alone.
+   * If this member has just seen the leader fail, the quorum must also confirm that the leader
+   * serves them. Otherwise each voter that leaves the failed leader would rejoin it, because the
+   * others still seem to follow it.
    */
   #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
@@ -408,8 +427,9 @@ export class Election {
   /** Whether the elected member knows that it leads ("checkLeader"). */
   #isLed(ballots: ReadonlyMap<PeerId, Ballot>, leader: PeerId, ballot: Ballot): boolean {
     if (leader === this.#core.me) {
-      // Rounds start again at each restart, so a late message may be about an earlier election of
-      // this member.
+      // A late message that names this member as leader may refer to an election before its
+      // restart. The round alone can't show that, because rounds start again at each restart, so
+      // compare the vote too.
       const isOwn = compareVotes(this.#core.ownVote(), ballot) === 0
       return isOwn && this.#core.voting.round === ballot.round
     }
@@ -429,8 +449,8 @@ export class Election {
   }
 
   /**
-   * Sends this member's vote to all voters. At a start, observers get it too, because their answers
-   * show what their disks hold.
+   * Sends this member's vote to all voters. In the first election after the process starts,
+   * observers get it too, because their answers show what their disks hold.
    */
   #notifyAll(): void {
     const { me, members } = this.#core
@@ -468,8 +488,9 @@ export class Election {
   }
 
   /**
-   * Whether another process leads with this member's id. Voters may also name this member because
-   * they haven't noticed its restart yet, or are still trying to connect to it.
+   * Whether a second process with this member's id is leading the ensemble. It isn't enough that
+   * voters name this id as their leader: they may not have noticed this member's restart yet, or
+   * may still be trying to connect to it.
    */
   #hasDouble(ballot: Ballot): boolean {
     const { initLimitTicks, leaderTimeoutMs, syncLimitTicks, tickTimeMs } = this.#core.options
@@ -498,8 +519,8 @@ export class Election {
   }
 
   /**
-   * Checks whether a quorum supports the proposal. If so, waits a moment for a better vote, unless
-   * none can come.
+   * Checks whether a quorum supports the proposal. If so, it waits a moment in case a better vote
+   * arrives. The wait is skipped if no better vote is possible.
    */
   #evaluate(): void {
     if (!this.#hasQuorum) {
@@ -542,8 +563,8 @@ export class Election {
 }
 
 /**
- * Whether the sender reports that its leader serves it. A member that sends no stance is assumed to
- * be served.
+ * Whether the sender reports that its leader serves it. A member that can't report this (`Stance`)
+ * is assumed to be served.
  */
 function isContent({ stance }: Ballot): boolean {
   return stance === undefined || (stance.isServed && !stance.doubts)

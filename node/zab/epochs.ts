@@ -14,7 +14,9 @@ export function isAhead(peer: Summary, own: Summary): boolean {
   return peer.lastZxid > own.lastZxid
 }
 
-/** Last epoch that can be used: its zxids are still positive as signed numbers. */
+/**
+ * The highest usable epoch. The zxids of a higher one would be negative as signed 64-bit numbers.
+ */
 export const EPOCH_MAX = 0x7fff_ffff
 
 /** On the leader, finds an epoch that a quorum has never accepted ("getEpochToPropose"). */
@@ -34,9 +36,9 @@ export class EpochProposal {
   }
 
   /**
-   * Records the epoch that a learner accepted last. Every learner can raise the new epoch. Only
-   * voters count for the quorum, in every configuration that is or may come into force. Returns
-   * whether this offer decided the epoch.
+   * Records the epoch that a learner accepted last. The new epoch will be higher than that of every
+   * learner, including observers. It is fixed once a quorum of voters has reported, in both the
+   * current and any proposed configuration. Returns true if this call has fixed the epoch.
    */
   offer(id: PeerId, acceptedEpoch: number, rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
@@ -45,7 +47,10 @@ export class EpochProposal {
     return this.decide(rules)
   }
 
-  /** Decides the epoch if a quorum has made offers. The leader's own offer is always among them. */
+  /**
+   * Fixes the new epoch if a quorum has reported its accepted epochs. The leader itself always
+   * counts as having reported.
+   */
   decide(rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
     this.#isDecided = isQuorumOfAll(rules, id => this.#offers.has(id))
@@ -74,7 +79,10 @@ export function loneEpoch(next: number, place: number): number {
 export type EpochAnswer =
   /** The leader's epoch is lower than one that this member promised to another leader. */
   | 'refuse'
-  /** This member has accepted the epoch before, so its promise doesn't count again. It sends -1. */
+  /**
+   * This member has accepted the same epoch before, so it must not be counted towards the leader's
+   * quorum again. It signals that by sending -1 in ACKEPOCH.
+   */
   | 'known'
   /** This member accepts the epoch. acceptedEpoch must be durable before the answer is sent. */
   | 'accept'

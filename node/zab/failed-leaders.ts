@@ -2,8 +2,9 @@
  * Remembers the members that have failed to lead since this member last served, so that the next
  * election lets the others go first (`candidates.ts`).
  *
- * Passing a member over is as safe as not hearing it. The others still elect the best history of a
- * quorum, and that has every committed transaction.
+ * Refusing to vote for a member is safe, because it has the same effect as if that member were
+ * unreachable. The others still elect the best history of a quorum, and that has every committed
+ * transaction.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Members } from './members.ts'
@@ -21,10 +22,11 @@ export class FailedLeaders {
   }
 
   /**
-   * How long an elected leader may go without progress, and how long an election passes members
-   * over. After the first failure, the time is halved as long as only a minority has failed, so
-   * that the waits for several broken members don't add up. When more than a minority has failed,
-   * the network or the disks are slow for all members, so each further failure doubles the time.
+   * How long an elected leader may go without progress, and also how long an election avoids the
+   * members that have failed to lead. After the first failure, the time is halved as long as only a
+   * minority has failed, so that the waits for several broken members don't add up. When more than
+   * a minority has failed, the network or the disks are slow for all members, so each further
+   * failure doubles the time.
    */
   get patienceMs(): number {
     const { initLimitTicks, leaderTimeoutMs, tickTimeMs } = this.#options

@@ -23,8 +23,8 @@ export class Follower {
   }
 
   /**
-   * Handles a packet from the leader. Before UPTODATE, `isServing` is false, nothing is delivered,
-   * and commits aren't passed to this method.
+   * Handles a packet from the leader. `isServing` is false before UPTODATE. During that time,
+   * proposals are only logged, and the caller handles commits itself.
    */
   onPacket(packet: QuorumPacket, link: LinkId, isServing: boolean): void {
     if (packet.type === PacketType.proposal) this.#onProposal(packet, link)
@@ -39,7 +39,8 @@ export class Follower {
 
   #onProposal({ zxid, data }: QuorumPacket, link: LinkId): void {
     const { history, members } = this.#core
-    // Checks the leader's packet here, because `History.append` asserts that there is no gap.
+    // Validate the leader's zxid here. A gap would otherwise fail an assertion in `History.append`,
+    // and stop this member.
     if (zxid <= history.last) return
     if (data === null || !isSuccessor(history.last, zxid)) {
       this.#core.leave(`proposal ${hex(zxid)} after ${hex(history.last)}: something is missing`)
@@ -51,7 +52,8 @@ export class Follower {
     }
     const entry = { zxid, bytes: data }
     history.append(entry)
-    // The ack is part of the append: it cannot leave before the bytes are on disk.
+    // The append and the ack are one effect, so that the ack can't be sent before the entry is on
+    // disk.
     this.#core.appendAndAck(entry, link, this.takesRuns)
   }
 
@@ -72,7 +74,8 @@ export class Follower {
     const next = history.nextToDeliver
     if (zxid <= history.delivered) return
     if (next === undefined || next.zxid !== zxid) {
-      // Apache's follower exits here. Leaving the leader and synchronising again repairs it.
+      // The commit isn't for the oldest uncommitted proposal. Apache's follower exits in this case.
+      // We leave the leader instead, because synchronising again repairs the problem.
       const oldest = next === undefined ? 'nothing is open' : `the oldest is ${hex(next.zxid)}`
       this.#core.leave(`commit of ${hex(zxid)}, but ${oldest}`)
       return
@@ -85,8 +88,9 @@ export class Follower {
 }
 
 /**
- * Puts a committed reconfig into force (quorum.md "Committing a reconfiguration"). A member whose
- * role or leader changes leaves, and connects directly to the designated leader.
+ * Puts a committed reconfig into force (quorum.md "Committing a reconfiguration"). If this member's
+ * role or its leader changes, it ends its current role, and connects to the designated leader
+ * without an election.
  */
 export function activateConfig(core: Core, txn: Uint8Array, designated: PeerId): void {
   const config = configOfTxn(txn)

@@ -1,11 +1,11 @@
 /**
  * Leadership hand-over between zkcluster members. The leader pings its followers, and keeps serving
- * until a successor has answered. Then it stops proposing, waits until everything is committed and
- * the successor has all of it, names that voter to all learners and steps down. The others connect
- * directly to the new leader. Discovery and synchronisation are those of any other leader, so
- * safety does not depend on the appointment. Apache members see the link close and start an
- * election. The former leader is a candidate in that election only if no other leader is found, and
- * never if it is stopping.
+ * until a successor has answered. Then it stops proposing, and waits until everything is committed
+ * and the successor has logged all of it. Finally it tells all learners who the successor is, and
+ * steps down. The others connect directly to the new leader. Discovery and synchronisation are
+ * those of any other leader, so safety does not depend on the appointment. Apache members see the
+ * link close and start an election. The former leader is a candidate in that election only if no
+ * other leader is found, and never if it is stopping.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
@@ -31,7 +31,10 @@ export class HandOver {
   readonly #isSlow: boolean
   #isOverdue = false
 
-  /** `round` is the round of pings that began with the request. */
+  /**
+   * `round` is the number of the round of pings that the leader sent when the hand-over was
+   * requested. A successor must answer it.
+   */
   constructor(
     core: Core,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
@@ -58,8 +61,8 @@ export class HandOver {
   }
 
   /**
-   * Extends the wait at the last proposal, because a requested successor may be far away and need
-   * another round trip.
+   * Called when the leader stops proposing. If a particular successor was requested, this restarts
+   * the time limit, because that successor may be far away and need another round trip.
    */
   onLastProposal(): void {
     if (this.to === undefined) return
@@ -99,7 +102,8 @@ export class HandOver {
       .map(id => this.#handles.get(id))
       .filter(handle => handle !== undefined)
       .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
-    // A member without disk space would refuse writes, or hand over again.
+    // Prefer successors with free disk space. One without it would refuse writes, or hand over
+    // again.
     const withSpace = all.filter(handle => handle.hasSpace)
     const able = withSpace.length > 0 ? withSpace : all
     const fast = able.filter(({ id }) => !this.#avoided.includes(id))
@@ -111,8 +115,8 @@ export class HandOver {
   }
 
   /**
-   * Whether a voter has answered the ping. Having the whole history isn't enough, because in an
-   * idle ensemble a vanished voter has that too.
+   * Whether a voter has answered the ping that began the hand-over, which proves that it is alive.
+   * Being up to date doesn't prove that, because in an idle ensemble a dead voter stays up to date.
    */
   #hasAnswered(handle: LearnerHandle): boolean {
     return handle.confirmedRound >= this.#round

@@ -20,7 +20,10 @@ export class Heartbeat {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   #isStuck = false
-  /** The last commit at the previous half tick, if later proposals were waiting then. */
+  /**
+   * The zxid of the last commit at the previous half tick, if there were uncommitted proposals
+   * then. If it is unchanged at the next half tick, commits are stuck.
+   */
   #waitingAt: Zxid | undefined = undefined
 
   constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>) {
@@ -32,7 +35,10 @@ export class Heartbeat {
     return this.#isStuck
   }
 
-  /** Called after each ping. A short timeout needs more pings than one every half tick. */
+  /**
+   * Schedules an extra ping if needed, and is called after each ping. With a short
+   * `leader.timeoutMs`, the regular ping every half tick isn't frequent enough.
+   */
   planNext(): void {
     const afterMs = this.#extraPingMs
     if (afterMs !== undefined) this.#core.emit({ do: 'setAlarm', name: AlarmName.ping, afterMs })

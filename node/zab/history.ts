@@ -27,14 +27,20 @@ export function isSuccessor(last: Zxid, next: Zxid): boolean {
 export interface HistoryLimits {
   readonly count: number
   readonly maxBytes: number
-  /** The hard limit, which applies even to a few large transactions. */
+  /**
+   * The hard limit on the total size. Above it, entries are dropped even if fewer than `count`
+   * remain.
+   */
   readonly mostBytes: number
 }
 
 export class History {
   readonly #limits: HistoryLimits
   readonly #past = new DeliveredEntries()
-  /** Logged but not delivered. These are the original objects, which carry requests. */
+  /**
+   * The entries that are logged but not yet applied to the tree. They are kept as the original
+   * objects, because the pipeline attaches its requests to them.
+   */
   readonly #open = new Ring<Entry>()
   #base: Zxid
   #last: Zxid
@@ -65,7 +71,10 @@ export class History {
     return this.#delivered
   }
 
-  /** The terms of the history, which reach further back than the entries. */
+  /**
+   * The terms of the history, each of which is the range of transactions of one epoch. They reach
+   * further back than the entries in memory.
+   */
   get terms(): Terms {
     return endingAt(this.#terms, this.#last)
   }
@@ -148,7 +157,10 @@ export class History {
     return index > 0 && this.zxidAt(index - 1) === zxid
   }
 
-  /** Forgets everything above `log`; what was delivered above `tree` counts as undelivered. */
+  /**
+   * Removes all entries after the zxid `log`. Remaining entries after the zxid `tree` are marked as
+   * not delivered, so that they will be applied again.
+   */
   truncate(log: Zxid, tree: Zxid): void {
     invariant(tree <= log, 'the tree is not ahead of the log')
     if (!this.has(log) || !this.has(tree)) {
@@ -195,7 +207,8 @@ export class History {
   load(base: Zxid, entries: readonly Entry[], delivered: Zxid): void {
     this.reset(base)
     for (const entry of entries) {
-      // An older release may have left a gap: entries before it are not offered to learners.
+      // The log of an older release may have a gap. Drop the entries before the gap, so that they
+      // are never sent to learners.
       if (!isSuccessor(this.#last, entry.zxid)) this.reset((entry.zxid - 1n) as Zxid)
       this.append(entry)
     }
@@ -203,7 +216,10 @@ export class History {
     this.#trim()
   }
 
-  /** Delivers one entry, of which only the zxid and the bytes are kept. */
+  /**
+   * Marks the next entry as delivered. From then on, the history keeps only its zxid and its bytes,
+   * not the original object.
+   */
   #deliverOne(): Entry {
     const entry = this.#open.shift()
     if (entry === undefined) failInvariant('there is something to deliver')
@@ -213,8 +229,8 @@ export class History {
   }
 
   /**
-   * Moves the boundary between the two kinds of entries: entries up to `delivered` are delivered,
-   * later ones are open again.
+   * Marks the entries up to the zxid `delivered` as applied to the tree, and all later ones as not
+   * yet applied.
    */
   #deliveredAre(delivered: Zxid): void {
     const count = this.indexAfter(delivered)

@@ -1,7 +1,7 @@
 /**
- * What can happen to a member, as consensus sees it. The shell around `Peer` (node/server.ts, the
- * simulator) turns events of sockets, disk and time into these values. The comments here state the
- * contract of each.
+ * The inputs of consensus, which are the events that can happen to a member. The code around `Peer`
+ * (node/server.ts, the simulator) turns socket, disk and timer events into these values. The
+ * comment on each input says what the caller must guarantee.
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
@@ -17,7 +17,8 @@ export type LinkId = number
 
 /**
  * One transaction, opaque except for its zxid: the bytes of the log entry (header, body, digest).
- * The object given to `propose` is the one that `deliver` hands back, so a pipeline may extend it.
+ * `deliver` returns the same object that was given to `propose`, so the pipeline may attach its own
+ * fields to it.
  */
 export interface Entry {
   readonly zxid: Zxid
@@ -60,7 +61,9 @@ export interface DurableState {
    * and everything after the gap was set aside.
    */
   readonly isIncomplete?: boolean
-  /** If the disk is incomplete because its log had a hole, a transaction after that hole. */
+  /**
+   * If transactions are missing from the middle of the log, the zxid of a transaction after them.
+   */
   readonly holeUpTo?: Zxid | undefined
   /**
    * What the disk records about the origin of its history. Its terms are used only if `recent` is
@@ -68,8 +71,9 @@ export interface DurableState {
    */
   readonly lineage?: Lineage | undefined
   /**
-   * The newest entries of the log, ending with lastLogged and reaching back to `delivered` at
-   * least. It is undefined if the history in memory is still correct up to lastLogged.
+   * The newest entries of the log. They end with `lastLogged`, and include at least everything
+   * after `delivered`. Undefined if the entries that consensus has in memory are still correct up
+   * to `lastLogged`.
    */
   readonly recent: { readonly base: Zxid; readonly entries: readonly Entry[] } | undefined
 }
@@ -93,7 +97,7 @@ export interface RecoveryOrder {
   readonly wallMs: number
   /** The number of sessions in this member's database. */
   readonly sessions: number
-  /** A random number, from which the new identity is made. */
+  /** A random number, from which the ensemble's new id is made. */
   readonly id: bigint
 }
 
@@ -103,8 +107,9 @@ export interface HandOverRequest {
   /** Voters that are chosen as the successor only if no other voter can take over. */
   readonly avoided?: readonly PeerId[]
   /**
-   * Set if the leader hands over because it is slow. The successor gets this much more time for its
-   * answers, and if an election follows after all, the leader prefers other candidates to itself.
+   * Set if the leader hands over because it is slow. The successor gets this much extra time to
+   * answer. If the hand-over fails and an election follows, the former leader prefers other
+   * candidates to itself.
    */
   readonly extraWaitMs?: number
 }
@@ -120,11 +125,13 @@ export const AlarmName = {
   watch: 'watch',
   /** A leader pings between two half ticks. */
   ping: 'ping',
-  /** A leader lost its quorum when a link broke; the link may be restored by now. */
+  /** A leader that lost its quorum through a broken link checks whether the quorum is back. */
   quorum: 'quorum',
   /** The next slice of a long history. */
   catchUp: 'catchUp',
-  /** Proposals that were sent to some followers only should be committed by now. */
+  /**
+   * The leader checks that the proposals which it sent to only some followers have been committed.
+   */
   deferred: 'deferred',
   /**
    * The deadline in a hand-over. On the old leader, the successor should have answered by now. On a
@@ -132,9 +139,7 @@ export const AlarmName = {
    */
   handOver: 'handOver',
 } as const
-/**
- * The name of an alarm. An alarm that was set again or cleared never fires for its earlier setting.
- */
+/** The name of an alarm. Setting an alarm again or clearing it cancels its earlier deadline. */
 export type AlarmName = (typeof AlarmName)[keyof typeof AlarmName]
 
 export type Input =
@@ -142,9 +147,15 @@ export type Input =
   | { readonly on: 'start' }
   /** The process will exit soon, so this member must not be elected any more. */
   | { readonly on: 'stopping' }
-  /** A message of another member's election port; never our own. */
+  /**
+   * A notification that another member has sent over an election connection. It never comes from
+   * this member itself.
+   */
   | { readonly on: 'vote'; readonly from: PeerId; readonly notification: Notification }
-  /** The election connection to a member broke, or was restored. This only ever shortens a wait. */
+  /**
+   * The election connection to a member broke, or was restored. Consensus uses this only to stop
+   * waiting sooner, so correctness doesn't depend on it.
+   */
   | { readonly on: 'peerDown'; readonly peer: PeerId }
   | { readonly on: 'peerUp'; readonly peer: PeerId }
   /** A learner has connected to our quorum port, or to our port for observers. */
@@ -155,7 +166,10 @@ export type Input =
   | { readonly on: 'linkDown'; readonly link: LinkId }
   /** One packet, or consecutive PROPOSALs, or consecutive REQUESTs. */
   | { readonly on: 'packets'; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
-  /** SNAP and all of its stream have been received and are held ready, not yet in use. */
+  /**
+   * A SNAP and its whole snapshot have been received. The snapshot is kept ready, but hasn't
+   * replaced the tree yet.
+   */
   | {
       readonly on: 'snapshot'
       readonly link: LinkId
@@ -176,7 +190,10 @@ export type Input =
   | { readonly on: 'persisted'; readonly token: number }
   /** A long `persist` makes progress. */
   | { readonly on: 'persisting' }
-  /** The log cannot be truncated where a `persist` with this token demands. Nothing was changed. */
+  /**
+   * The `persist` with this token failed, because the log can't be truncated at the requested zxid.
+   * Nothing was changed.
+   */
   | { readonly on: 'notTruncated'; readonly token: number }
   /**
    * The answer to `readLog`. The slice is undefined if a snapshot is cheaper, or if the log has a
@@ -205,7 +222,10 @@ export type Input =
    * On a learner, REQUESTs or REVALIDATEs for the leader. They are dropped if there is no leader.
    */
   | { readonly on: 'forward'; readonly packets: readonly QuorumPacket[] }
-  /** On the leader, the pipeline's answer to a learner's REVALIDATE. */
+  /**
+   * On the leader, the pipeline's answer to a learner's REVALIDATE, which asks whether a session is
+   * still valid.
+   */
   | { readonly on: 'answer'; readonly link: LinkId; readonly packet: QuorumPacket }
   /**
    * On the leader, a sync request. If `link` is set, the request comes from a client of that

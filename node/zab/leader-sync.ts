@@ -1,8 +1,8 @@
 /**
  * How a leader synchronises its learners (quorum.md "DIFF, TRUNC or SNAP" and "Joining the
- * broadcast"): it sends history, then NEWLEADER. Live traffic follows on the same link without a
- * gap (ZOOKEEPER-3104). History comes from memory, from the log on disk when memory does not reach
- * back far enough, or as a snapshot.
+ * broadcast"): it sends history, then NEWLEADER. New proposals and commits then follow on the same
+ * link, without a gap (ZOOKEEPER-3104). History comes from memory, from the log on disk when memory
+ * does not reach back far enough, or as a snapshot.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { printMembership } from '../../lib/wire/config-string.ts'
@@ -18,7 +18,10 @@ import type { LearnerHandle } from './learner-handle.ts'
 import { isOpenReconfig } from './members.ts'
 import { planSync } from './sync-plan.ts'
 
-/** The size limit of a slice of history, which ends with the entry that exceeds it. */
+/**
+ * The size limit of one slice of the history that is sent to a learner. The entry that crosses the
+ * limit is still included.
+ */
 export const SLICE_BYTES: number = 256 * 1024
 /** Smaller slices are not worth compressing. */
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
@@ -32,15 +35,23 @@ const SLOW_BYTES_PER_TICK: number = 256 * 1024
 /** The member that synchronises learners: a leader, or a follower that serves observers. */
 export interface SyncSource {
   epoch(): number
-  /** End of the history that is committed, or will be once the leader is established. */
+  /**
+   * Returns the last zxid that is committed, or that will be committed as soon as the leader is
+   * established.
+   */
   committedTo(): Zxid
   /** Closes the link of a learner that must connect again. */
   close(handle: LearnerHandle, reason: string): void
-  /** Called when a learner starts getting live traffic. */
+  /**
+   * Called when a learner has been sent NEWLEADER, and so starts getting new proposals and commits.
+   */
   onSyncing(): void
 }
 
-/** How a learner is synchronised; a TRUNC continues as a DIFF. */
+/**
+ * How a learner is synchronised. A TRUNC counts as `diff`, because the missing transactions follow
+ * it just as in a DIFF.
+ */
 type SyncMeans = 'diff' | 'snap'
 
 /** The history on its way to one learner. */
@@ -92,8 +103,8 @@ export class LearnerSync {
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
-      // If the learner has transactions that this leader lacks, it sets its data aside before it
-      // installs the snapshot.
+      // Sending a snapshot destroys no data. If the learner has transactions that this leader
+      // lacks, it saves a copy of its data before it installs the snapshot.
       this.#sendSnapshot(handle, common)
       return
     }
@@ -129,7 +140,8 @@ export class LearnerSync {
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
-    // A leader without the ancestry feature trusts the zxid, as Apache's does.
+    // If this leader has `Feature.ancestry` turned off, it trusts the learner's zxid, as an Apache
+    // leader does.
     const isProofExpected = (options.features & ~features & Feature.ancestry) !== 0
     return isProofExpected && lastLogged > 0n && !survey.hasSameDisk(id)
   }
@@ -242,8 +254,8 @@ export class LearnerSync {
     // The snapshot itself must hold every transaction that may be committed. The learner may have
     // acknowledged such transactions, and the snapshot replaces the log that holds them. If they
     // were sent after the snapshot, a crash of the learner in between would lose them. So a leader
-    // that is not established yet applies its uncommitted transactions early, as Apache's always
-    // does.
+    // that is not established yet applies its uncommitted transactions to its tree before it sends
+    // the snapshot, as Apache's always does.
     const tail = history.deliverTo(max)
     if (tail.length > 0) this.#core.emit({ do: 'deliverEarly', entries: tail })
     invariant(history.delivered === max, 'a snapshot is of all that is committed')
@@ -294,7 +306,8 @@ export class LearnerSync {
       link: handle.link,
       after,
       upTo: this.#core.history.base,
-      // A synchronisation that began as a DIFF must continue as one.
+      // Apply the size limit only before the kind of synchronisation is decided. Once a DIFF has
+      // begun, it is too late to switch to a snapshot.
       isLimited: transfer.means === undefined,
       maxEntries: this.#core.options.sliceCount,
       maxBytes: SLICE_BYTES,
@@ -321,9 +334,9 @@ export class LearnerSync {
   }
 
   /**
-   * Sends the next slice from memory. After the last committed transaction, open proposals and
-   * NEWLEADER follow in the same step, and the learner is `syncing`: live traffic joins without a
-   * gap.
+   * Sends the learner the next slice of history from memory. After the last committed transaction,
+   * it also sends the uncommitted proposals and NEWLEADER, and marks the learner as `syncing`. All
+   * of that happens in one step, so the learner misses no new proposal.
    */
   #continue(handle: LearnerHandle): void {
     if (handle.phase !== 'catchingUp') return

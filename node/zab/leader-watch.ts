@@ -1,11 +1,12 @@
 /**
  * Decides when a learner gives up a leader that has fallen silent (decision 18). Leaving only helps
  * if the other voters can elect another leader. So a learner that has heard nothing for half of the
- * time limit asks the other voters. At the limit, it leaves if a quorum of them doubts the leader
- * too or has no leader. Without such a quorum, initLimit and syncLimit apply as they do in Apache.
+ * time limit asks the other voters whether they still hear the leader. At the limit, it leaves if a
+ * quorum of them doubts the leader too or has no leader. Without such a quorum, initLimit and
+ * syncLimit apply as they do in Apache.
  *
- * Time is counted in checks of this member's own alarm, so a pause of its own process doesn't count
- * as the leader's silence.
+ * Time is measured by counting how often this member's own alarm fires, so a pause of its own
+ * process doesn't count as the leader's silence.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
@@ -15,12 +16,12 @@ import type { Core } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import { isQuorumOfAll, withoutOther } from './quorum.ts'
 
-/** The leader's time limit is divided into this many checks. */
+/** How many times the learner checks on its leader within the leader's time limit. */
 const LIMIT_CHECKS = 8
 const DOUBT_CHECKS = LIMIT_CHECKS / 2
 /**
- * The other voters are asked about the leader at every check. An answer stays valid for this many
- * checks.
+ * While the leader is in doubt, the other voters are asked at every check whether they still hear
+ * it. An answer stays valid for this many checks.
  */
 const ANSWER_CHECKS = 2
 /**
@@ -62,7 +63,10 @@ export class LeaderWatch {
    * The `leader.timeoutMs` that the leader states in its pings. Apache and version 0.4 state none.
    */
   #statedMs: number | undefined = undefined
-  /** The leader's last ping showed that it gets no answers from a quorum, or no commits. */
+  /**
+   * True if the leader's last ping showed that it is stuck, meaning that no quorum answers it or it
+   * can't commit.
+   */
   #isLeaderStuck = false
   #hasHeard = false
   /**
@@ -71,12 +75,12 @@ export class LeaderWatch {
    */
   #silentChecks = 0
   #quietChecks = 0
-  /** The leader has been heard again during the present silence. */
+  /** True if the leader has proved to be alive and reachable since the current silence began. */
   #isBack = false
-  /** For how many checks of this silence the network may have been down. */
+  /** The number of checks during the current silence at which the network may have been down. */
   #outageChecks = 0
   #durable: Zxid
-  /** The last and the delivered zxid of the history, as of the previous check. */
+  /** The last logged and the last delivered zxid at the previous check. */
   #last: Zxid
   #delivered: Zxid
 
@@ -116,7 +120,8 @@ export class LeaderWatch {
     if (type !== PacketType.ping && type !== PacketType.upToDate) return
     const notes = readPingNotes(authinfo)
     this.#statedMs = notes['leader-timeout']
-    // Apache doesn't report that it is stuck, but it shows in proposals that stay uncommitted.
+    // An Apache leader doesn't report that it is stuck, so we infer that from proposals that stay
+    // uncommitted.
     const hasOpen = this.#isServed && this.#core.history.undelivered > 0
     this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
@@ -175,8 +180,8 @@ export class LeaderWatch {
   }
 
   /**
-   * The number of silent checks after which the leader is given up. An Apache leader that still
-   * pings keeps all of syncLimit.
+   * The number of checks without a sign of progress after which this member gives up the leader. An
+   * Apache leader that still sends pings gets the whole of syncLimit.
    */
   get #limitChecks(): number {
     const { syncLimitTicks, tickTimeMs } = this.#core.options
@@ -191,7 +196,7 @@ export class LeaderWatch {
   get #limitMs(): number {
     const { failedLeaders, options } = this.#core
     if (!this.#isServed) return failedLeaders.patienceMs
-    // A leader that states no timeout pings every half tick.
+    // A leader that states no timeout pings only every half tick, so allow it at least two ticks.
     return this.#statedMs ?? Math.max(options.leaderTimeoutMs, 2 * options.tickTimeMs)
   }
 
@@ -199,7 +204,8 @@ export class LeaderWatch {
   get #hasLife(): boolean {
     if (this.#learner.isBusy()) return true
     if (!this.#hasHeard || !this.#isLeaderStuck) return this.#hasHeard
-    // If this member is late with its own acknowledgements, another leader would be stuck too.
+    // Don't blame the leader if this member is late with its own acknowledgements, because any
+    // other leader would be stuck too.
     const { delivered } = this.#core.history
     const isLate = this.#isServed && this.#last > delivered && this.#last > this.#durable
     return delivered > this.#delivered || isLate
@@ -214,8 +220,8 @@ export class LeaderWatch {
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
     const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
     if (isObserver) {
-      // Send a looking vote, because both Apache's and our voters answer an observer that is
-      // looking.
+      // Ask with a vote that says that this member is looking for a leader, because both Apache's
+      // voters and ours answer such a vote from an observer.
       this.#core.notify(members.voters, this.#core.ownVote(), SenderState.looking, stance)
       return
     }
@@ -226,8 +232,8 @@ export class LeaderWatch {
   #opinionOf(id: PeerId): Opinion['kind'] | undefined {
     const opinion = this.#opinions.get(id)
     if (opinion === undefined) return undefined
-    // Keep old opinions of members that can't be asked. They send votes only while they look for a
-    // leader, and at growing intervals.
+    // An opinion normally expires, but not if it comes from a member that can't be asked again.
+    // Such members send votes only while they look for a leader, and at growing intervals.
     const isRecent = this.#silentChecks - opinion.atCheck <= ANSWER_CHECKS
     return isRecent || this.#core.contacts.givesNoStance(id) ? opinion.kind : undefined
   }
@@ -244,8 +250,9 @@ export class LeaderWatch {
     if (this.#silentChecks < this.#limitChecks) return false
     if (this.#learner.hasMaster()) return !this.#isCutOff
     if (this.#isQuorum(id => this.#opinionOf(id) === 'elsewhere')) return true
-    // After an outage, the leader's link may be the last to recover. TCP doubles its pause between
-    // attempts, so that can take as long again as the outage.
+    // After a network outage, give the leader extra time, because its link may be the last to
+    // recover. TCP doubles its pause between retransmissions, so the recovery can take as long as
+    // the outage itself.
     if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
     return this.#isQuorum(id => {
       const opinion = this.#opinionOf(id)

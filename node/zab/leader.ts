@@ -1,7 +1,7 @@
 /**
  * The leader: discovery and synchronisation (quorum.md "Discovery and synchronisation"), then
- * broadcast (quorum.md "Broadcast"). It makes acceptedEpoch durable first, then, with a quorum of
- * promises, currentEpoch. Only then does it serve.
+ * broadcast (quorum.md "Broadcast"). It first makes its acceptedEpoch durable. Once a quorum has
+ * accepted the same epoch, it makes its currentEpoch durable. It serves clients only after that.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { epochOf, isPlausibleEpoch, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
@@ -47,7 +47,7 @@ export class Leader {
   #phase: LeaderPhase = 'discovery'
   #epoch = -1
   #token = -1
-  /** The identity that this leader gives to its learners. */
+  /** The ensemble id that this leader gives to its learners. */
   #ensembleId = NO_ID
   #handOver: HandOver | undefined = undefined
 
@@ -228,7 +228,8 @@ export class Leader {
         this.#onAck(handle, received.zxid)
         return
       case PacketType.ping:
-        // The learner is still writing the history that it was sent.
+        // A ping from a learner that is being synchronised shows that it is still writing the
+        // history that it was sent, so keep waiting for it.
         if (handle.phase === 'syncing') this.#onHistoryMoves()
         if (handle.phase !== 'upToDate') return
         handle.pingAnswered(!isLowOnSpace(received))
@@ -245,7 +246,8 @@ export class Leader {
         return
       case PacketType.request:
       case PacketType.revalidate:
-        // Before UPTODATE the learner serves no clients, so it has nothing to ask.
+        // Ignore requests before UPTODATE. The learner serves no clients until then, so it
+        // shouldn't send any.
         if (handle.phase !== 'upToDate' || !this.isEstablished) return
         this.#core.emit({ do: 'forwarded', link: handle.link, from: handle.id, packet: received })
         return
@@ -296,9 +298,9 @@ export class Leader {
       return
     }
     if (this.#proposal.decided === undefined) {
-      // The learner's present role does not matter, because an observer may be a voter of
-      // the proposed configuration. A member that votes in no configuration can raise the epoch,
-      // but does not count for the quorum (ZOOKEEPER-2959).
+      // Record the accepted epoch of every learner, even an observer, because it may be a voter in
+      // the proposed configuration. A member that votes in no configuration can make the new epoch
+      // higher, but does not count towards the quorum (ZOOKEEPER-2959).
       if (this.#proposal.offer(handle.id, accepted, members.rules)) this.#accept()
       return
     }
@@ -306,8 +308,9 @@ export class Leader {
     // As long as a quorum can commit, don't end the epoch for a single voter that can't join it.
     // That voter observes until the next epoch.
     if (this.isEstablished && this.#broadcast.canCommit) return
-    // A voter that promised a later epoch can never join this one. A voter whose promise for this
-    // epoch was lost with its link cannot give it again. A new epoch admits both.
+    // Start a new epoch if this voter can't join the current one. That is the case if it has
+    // promised a later epoch. It is also the case if its ACKEPOCH for this epoch was lost with its
+    // link, because a promise counts only the first time.
     const isLost = this.#phase === 'promises' && !this.#promises.has(handle.id)
     if (
       members.isVoter(handle.id) &&
@@ -345,7 +348,8 @@ export class Leader {
     if (this.#phase === 'promises' && currentEpoch !== -1) {
       if (isAhead({ currentEpoch, lastZxid: received.zxid }, this.#summary)) {
         this.#close(handle, 'has history that this member lacks')
-        // A voter with newer history should lead, unless it has just failed to.
+        // A voter with a newer history should be the leader instead of this member, unless that
+        // voter has just failed to lead.
         const { failedLeaders, members } = this.#core
         const isBetter = members.isVoter(handle.id) && !failedLeaders.has(handle.id)
         if (isBetter) this.#core.leave(`${handle.id} is ahead`)
@@ -368,10 +372,10 @@ export class Leader {
   }
 
   /**
-   * Chooses the ensemble id, which is this member's, a follower's, or a new one. A follower's id
-   * never replaces one that this disk has, because that follower would take the matching id as
-   * proof of a common history. No new id is chosen if the quorum includes an Apache member. Apache
-   * members don't store the id, so the next leader might not know it.
+   * Chooses the ensemble id, which is this member's, a follower's, or a new one. If this disk has
+   * an id, the leader never adopts a follower's instead, because that follower would mistake the
+   * matching id for proof of a common history. No new id is chosen if the quorum includes an Apache
+   * member. Apache members don't store the id, so the next leader might not know it.
    */
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core
@@ -403,7 +407,10 @@ export class Leader {
     this.#leadership.consult()
   }
 
-  /** The first configuration that an ensemble establishes gets the epoch as its version. */
+  /**
+   * Gives the configuration a version if it has none yet. The first configuration of an ensemble
+   * gets the zxid at which the current epoch begins.
+   */
   #nameConfig(): void {
     const { members } = this.#core
     if (members.committed.version !== 0n || members.lastSeen.version !== 0n) return
@@ -418,7 +425,8 @@ export class Leader {
 
   #onAck(handle: LearnerHandle, zxid: Zxid): void {
     if (zxid === epochZxid(this.#epoch)) {
-      // The second ack, after UPTODATE, says nothing new.
+      // A learner sends a second ack after UPTODATE. Ignore it, because it carries no new
+      // information.
       if (handle.phase !== 'syncing') return
       handle.newLeaderAcked()
       this.#learnerSync.onSynced(handle)
@@ -551,15 +559,16 @@ export class Leader {
     this.#links.delete(link)
     this.#syncs.forget(link)
     if (this.#handles.get(handle.id) === handle) this.#handles.delete(handle.id)
-    // A connection that only tested the port changes nothing for the other learners.
+    // Update the broadcast only if this link was part of it. A connection that merely tested the
+    // port never was.
     if (handle.isAtLeast('syncing')) this.#broadcast.refresh()
     if (handle.isAtLeast('synced')) this.#leadership.onLinkLost(handle.id)
   }
 
   /**
    * Called when a learner has received another part of a long history. While the transfer makes
-   * progress, the leader waits for its quorum beyond initLimit. Synchronised learners send nothing
-   * meanwhile, so their silence does not count.
+   * progress, the leader waits for its quorum beyond initLimit. Learners that are already
+   * synchronised send nothing meanwhile, so they aren't timed out either.
    */
   #onHistoryMoves(): void {
     if (this.isEstablished) return

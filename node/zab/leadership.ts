@@ -1,6 +1,7 @@
 /**
- * Decides whether a leader keeps its role. It does while a quorum follows or may still come, or
- * while an oracle says that it may continue without the other of two voters (oracle.ts).
+ * Decides whether a leader keeps its role. It keeps the role while a quorum follows it or may still
+ * connect. In an ensemble of two voters, it also keeps the role while the oracle allows it to
+ * continue alone (oracle.ts).
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
@@ -69,8 +70,10 @@ export class Leadership {
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
     if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
-    // A newly appointed leader ignores these votes at first, because Apache's members learn of a
-    // successor by sending them. If our answer doesn't help such a member, it sends its vote again.
+    // Ignore this vote during the first half tick of a leader that was appointed rather than
+    // elected. Apache's members look for a leader after a hand-over, and learn of the successor
+    // from the answers to their votes. If our answer doesn't make such a member join, it sends its
+    // vote again.
     if (this.#isAppointed && this.#halfTicks === 0 && !this.#leader.isEstablished()) return
     this.#searching.add(id)
     if (this.#isHoldingOn) this.#checkQuorum()
@@ -90,8 +93,9 @@ export class Leadership {
   }
 
   /**
-   * Handles a lost link. A leader that cannot commit must not serve clients for long. But a link
-   * that broke may be restored within moments.
+   * Handles a lost link. If the leader has lost its quorum, it waits briefly before stepping down,
+   * because the link may be restored within moments. The wait is short, because a leader that can't
+   * commit must not serve clients for long.
    */
   onLinkLost(id: PeerId): void {
     if (this.#core.members.isVoter(id)) this.#lost.add(id)
@@ -127,8 +131,8 @@ export class Leadership {
         this.#core.leave('no other voter follows, and the oracle does not speak for it')
       }
     } else if (!wasAlone && (phase === 'accepting' || phase === 'promises')) {
-      // The other voter has not promised this epoch, and could begin the same epoch itself: see
-      // `loneEpoch`.
+      // Step down to begin a new epoch. The other voter has not promised the current one, so it
+      // could begin an epoch with the same number itself (see `loneEpoch`).
       this.#core.leave('an epoch without the other voter is needed', me)
     } else {
       if (!wasAlone) this.#core.note('leads without the other voter', { why: 'the oracle says 1' })
@@ -146,9 +150,9 @@ export class Leadership {
   }
 
   /**
-   * Whether voters are probably still connecting. A successor may get its first quorum from the
-   * former leader, which then exits while distant voters are still connecting. An election would
-   * only make them start over.
+   * Whether voters are probably still connecting. After a hand-over, the new leader's first quorum
+   * may depend on the former leader, which may exit while distant voters are still connecting. The
+   * new leader then keeps its role, because an election would only make those voters start over.
    */
   get #areVotersOnTheirWay(): boolean {
     const { contacts, members, options } = this.#core
@@ -159,7 +163,10 @@ export class Leadership {
     return isQuorumOfAll(members.rules, id => this.#leader.isSynced(id) || isExpected(id))
   }
 
-  /** Whether another voter follows or, before the leader is established, has connected. */
+  /**
+   * Whether another voter follows this leader. Before the leader is established, it is enough that
+   * another voter has connected.
+   */
   get #isAccompanied(): boolean {
     const { me, members } = this.#core
     const isEstablished = this.#leader.isEstablished()
@@ -179,8 +186,8 @@ export class Leadership {
   }
 
   /**
-   * Asks the voters that haven't connected for their state. A voter that has elected another leader
-   * sends no votes by itself.
+   * Asks the voters that haven't connected for their state. We have to ask, because a voter that
+   * follows another leader sends no votes on its own.
    */
   #askAbsentVoters(): void {
     const { contacts, isLeaving, isReporting, me, members, voting } = this.#core

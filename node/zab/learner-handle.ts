@@ -16,7 +16,7 @@ export type HandlePhase =
   | 'promised'
   /** History is being sent, a slice at a time. */
   | 'catchingUp'
-  /** History and NEWLEADER are sent; live traffic follows behind them. */
+  /** The history and NEWLEADER have been sent. New proposals and commits are sent after them. */
   | 'syncing'
   /** NEWLEADER is acknowledged: the learner's history is durable. */
   | 'synced'
@@ -61,7 +61,7 @@ export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): In
   const info = data === null ? undefined : readLearnerInfo(data)
   const id = Number(info?.serverId ?? -1n)
   return {
-    // Observers without an id are identified by their link.
+    // An observer without a server id gets a negative id that is derived from its link.
     id: id < 0 || id > 0x7fff_ffff ? -1 - link : id,
     isObserver: type === PacketType.observerInfo,
     features: info?.features ?? 0,
@@ -74,12 +74,12 @@ export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): In
 export const ID_IS_CONNECTED = 'another process with its id is connected, or was a moment ago'
 
 /**
- * A learner counts as alive if it was heard within this many half ticks. It answers a ping in each
- * one.
+ * A learner counts as alive if it was heard within this many half ticks. A healthy learner answers
+ * a ping every half tick.
  */
 const ALIVE_HALF_TICKS = 2
 
-/** Limit of unanswered pings whose rounds are known. */
+/** The maximum number of unanswered pings for which we remember the round that they belong to. */
 const PINGS_MAX = 1024
 
 /**
@@ -92,23 +92,30 @@ export class LearnerHandle {
   #phase: HandlePhase = 'connected'
   #introduction = UNKNOWN
   #lastLogged: Zxid = NO_ZXID
-  /** Once NEWLEADER is acknowledged, the learner has everything up to here. */
+  /**
+   * The last zxid that was sent before NEWLEADER. Once the learner acknowledges NEWLEADER, it has
+   * everything up to this zxid.
+   */
   #syncedTo: Zxid = NO_ZXID
   #acked: Zxid = NO_ZXID
   #hasSpace = true
   /**
-   * A zxid at which the leader's log ended earlier, and for how many half ticks the learner has
-   * failed to acknowledge it.
+   * A zxid that the leader is waiting for this learner to acknowledge, and for how many half ticks
+   * it has waited. The zxid was the end of the leader's log when the wait began.
    */
   #awaited: Zxid = NO_ZXID
   #awaitedHalfTicks = 0
   #confirmedRound = 0
-  /** Another process with this learner's id, and `Silence.resets` at its arrival. */
+  /**
+   * Set if another process has connected with this learner's id. `resets` is the value of
+   * `Silence.resets` at that moment, so we can tell whether this learner has sent anything since.
+   */
   #rival: { readonly processId: bigint; readonly resets: number } | undefined = undefined
   /** Rounds of the pings in flight, oldest first. */
   readonly #pings: number[] = []
   /**
-   * Number of later pings in flight whose rounds are not recorded. Their answers confirm nothing.
+   * The number of unanswered pings that were sent after those in `#pings`. We don't know their
+   * rounds, so their answers don't confirm any round.
    */
   #furtherPings = 0
 
@@ -142,7 +149,10 @@ export class LearnerHandle {
     return this.#lastLogged
   }
 
-  /** Highest proposal that it acknowledged on this link; those before it are durable too. */
+  /**
+   * The highest zxid that the learner has acknowledged on this link. All earlier proposals are
+   * durable on the learner too.
+   */
   get acked(): Zxid {
     return this.#acked
   }
@@ -206,8 +216,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether `former` is another process with the same id, and may be alive. The link of a machine
-   * that has crashed stays open, but is silent.
+   * Whether `former` is another process with the same id, and may be alive. An open link doesn't
+   * prove that it is alive, because the link of a crashed machine stays open too, so it must have
+   * been heard recently.
    */
   mayBeDuplicateOf(former: LearnerHandle): boolean {
     const { processId } = this.#introduction
@@ -217,8 +228,8 @@ export class LearnerHandle {
 
   /**
    * Whether this learner has sent anything since `rival` first connected with the same id. Until it
-   * has, the rival may be the same learner after a quick restart. A refused rival connects again,
-   * and soon replaces this link if it stays silent.
+   * has, the rival may be the same learner after a quick restart. The rival is refused for now, but
+   * it connects again, and replaces this link if this learner has stayed silent.
    */
   isAliveBeside(rival: LearnerHandle): boolean {
     const { processId } = rival.#introduction
@@ -232,8 +243,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether the learner's ack for `zxid` counts. It does only after the ack for NEWLEADER, which
-   * confirms the history before it (ZOOKEEPER-4685).
+   * Whether the learner counts as having acknowledged `zxid`. Its acks count only once it has
+   * acknowledged NEWLEADER, because that ack confirms that it has the earlier history
+   * (ZOOKEEPER-4685).
    */
   hasAcked(zxid: Zxid): boolean {
     return (this.phase === 'synced' || this.phase === 'upToDate') && this.acked >= zxid
@@ -245,8 +257,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Called every half tick. Whether the learner answers pings but has not logged a proposal within
-   * the limit, even if a quorum of others has committed it (quorum.md "Liveness").
+   * Called every half tick. Returns whether the learner answers pings, but has taken longer than
+   * `limitTicks` to log a proposal. That counts as stalled even if a quorum of other members has
+   * committed the proposal (quorum.md "Liveness").
    */
   isStalled(lastLogged: Zxid, limitTicks: number): boolean {
     if (this.isObserver || this.phase !== 'upToDate') return false
@@ -261,8 +274,8 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
-    // Answers arrive in the order of the pings. So after an unrecorded ping, record no further ping
-    // until that one has been answered.
+    // Answers are matched to pings by their order. So once a ping goes unrecorded, record no later
+    // ping until that one has been answered, or the answers would be matched to the wrong rounds.
     if (this.#pings.length < PINGS_MAX && this.#furtherPings === 0) this.#pings.push(round)
     else this.#furtherPings++
   }

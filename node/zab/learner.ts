@@ -1,7 +1,8 @@
 /**
  * What follower and observer share: finding the leader, promising the epoch and synchronising
  * (quorum.md "Discovery", quorum.md "Learner synchronisation"). After NEWLEADER, `Follower` or
- * `Observer` handles the stream. Before UPTODATE nothing is delivered and no client is served.
+ * `Observer` handles the proposals and commits. Before UPTODATE nothing is delivered and no client
+ * is served.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -45,8 +46,9 @@ import { SyncBuffer } from './sync-buffer.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /**
- * The time allowed for one message on an open connection. It does not limit how long connecting
- * may take. If a leader is even slower, the next election finds it.
+ * The time that one message may take on a connection that is already open. Opening a connection has
+ * its own limit. If a leader's messages take longer than this, the learner gives up, and finds that
+ * leader again in the next election.
  */
 const ONE_WAY_MS = 500
 
@@ -174,9 +176,10 @@ export class Learner {
   }
 
   /**
-   * Leaves the leader if the quorum needs this member's vote. An Apache leader counts a voter that
-   * only observes towards its quorum, although that voter acknowledges nothing. If the other voters
-   * aren't a quorum without this one, a new epoch must begin, in which this voter's acks count.
+   * Leaves the leader if this voter is only observing, but the ensemble can't commit without its
+   * acks. An Apache leader counts a voter that only observes towards its quorum, although that
+   * voter acknowledges nothing. If the other voters aren't a quorum without this one, a new epoch
+   * must begin, in which this voter's acks count.
    */
   #leaveIfVoteIsNeeded(): void {
     const { contacts, isObserver, me, members } = this.#core
@@ -232,10 +235,12 @@ export class Learner {
         return
       case 'notTruncated':
         if (input.token !== this.#token) return
-        // A snapshot replaces log and tree in one step. If the log were emptied first, a crash
-        // would leave a member that votes with a high epoch and no history.
+        // The log can't be truncated, so ask for a snapshot, which replaces log and tree in one
+        // step. Emptying the log first would be unsafe: after a crash, the member would vote with a
+        // high epoch but no history.
         this.#core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
-        // The history in memory is truncated already, so the disk must be read again.
+        // The history in memory has already been truncated and no longer matches the disk, so
+        // reload it.
         this.#core.leave('the log cannot be cut there: asks for everything', undefined, true)
         return
       case 'wrongTree':
@@ -271,7 +276,10 @@ export class Learner {
     this.#attempt = this.#call(false)
   }
 
-  /** Opens a connection. Returns the number with which `connected` or `connectFailed` comes. */
+  /**
+   * Opens a connection. Returns the attempt's number, which the input `connected` or
+   * `connectFailed` will carry.
+   */
   #call(isProof: boolean): number {
     const attempt = this.#core.nextNumber()
     const port = this.#servedBy === undefined ? 'quorum' : 'observerMaster'
@@ -394,7 +402,8 @@ export class Learner {
   #depose(): void {
     if (this.#servedBy !== undefined) {
       const reason = `observer master ${this.#servedBy} is silent (${this.#phase})`
-      // A master sends nothing while it searches its log. Each failure gives the next more time.
+      // An observer master sends nothing while it searches its log for our history. Count the
+      // silence as a failure if it never served us, so that the next master gets more time.
       if (this.#watch.isServed) this.#core.leave(reason)
       else this.#core.leaveFailed(this.#servedBy, reason)
       return
@@ -507,8 +516,9 @@ export class Learner {
     if (this.#admission.asksForSnapshot()) return
     const mustResync = disk.resync !== undefined
     if (received.type === PacketType.diff) {
-      // A DIFF from the empty tree would delete the old history before the new one is there. That
-      // is safe only when the leader has no history either.
+      // We need a snapshot, so refuse a DIFF. Applying one to an empty tree would mean deleting the
+      // old history before the new one has arrived, which is safe only if the leader has no history
+      // either.
       if (mustResync && received.zxid !== 0n) this.#core.leave('a DIFF cannot repair this log')
       else if (mustResync) this.#begin(new SyncBuffer('reset', NO_ZXID))
       else if (history.last < 0n) this.#core.leave('a DIFF cannot repair a lost database')
@@ -578,9 +588,9 @@ export class Learner {
 
   /**
    * Adopts the leader's configuration. A member must know the configuration of every reconfig in
-   * its log, even after a crash. So a newer configuration is written before the history that holds
-   * its reconfig, and a configuration that the leader doesn't have is replaced only after its
-   * reconfig has been truncated.
+   * its log, even after a crash. So a newer configuration is written before its reconfig is logged.
+   * If the leader doesn't have one of our configurations, that configuration is replaced only after
+   * its reconfig has been truncated from the log.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return
@@ -655,8 +665,8 @@ export class Learner {
     this.#phase = 'serving'
     this.#core.survey.onServing()
     if (this.#admission.hasLeaderId) this.#core.confirmEnsemble()
-    // Trust the disks of the other members, because the leader has synchronised them or is doing so
-    // now.
+    // Assume that the other members' disks match the leader's history, because the leader has
+    // synchronised them or is doing so now.
     for (const { id } of this.#core.members.known.members) this.#core.survey.trustDisk(id)
     const isObserver = this.#core.isObserver
     const config = this.#delivery.configInForce(this.#config)

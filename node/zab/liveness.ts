@@ -1,6 +1,7 @@
 /**
- * Measures the silence on a link in half ticks of the member's own alarm. So after a pause of its
- * own process, the member sees one late alarm, not a dead link (quorum.md "Liveness").
+ * Measures how long a link has been silent, by counting the member's own half-tick alarms. A pause
+ * of the member's own process counts as only one half tick, so it doesn't make the link look dead
+ * (quorum.md "Liveness").
  */
 export class Silence {
   /** How often something was received. */

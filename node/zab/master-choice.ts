@@ -4,7 +4,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 export class MasterChoice {
   readonly #failuresMax: number
   #attempts: number
-  /** Followers tried since this observer was last accepted. */
+  /** The number of followers that this observer has tried since one last accepted it. */
   #failures = 0
 
   constructor(me: PeerId, failuresMax: number) {

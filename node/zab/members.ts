@@ -31,7 +31,8 @@ export function parseConfig(text: string): Membership | undefined {
 
 /** The configuration that a transaction proposes; undefined for every other transaction. */
 export function configOfTxn(bytes: Uint8Array): Membership | undefined {
-  // Called for every proposal, so it compares four bytes and creates no view.
+  // This runs for every proposal, so compare the four bytes directly instead of allocating a
+  // DataView.
   const at = TXN_TYPE_OFFSET
   if (bytes[at + 3] !== OpCode.reconfig) return undefined
   if (bytes[at] !== 0 || bytes[at + 1] !== 0 || bytes[at + 2] !== 0) return undefined
@@ -46,9 +47,9 @@ export function configOfTxn(bytes: Uint8Array): Membership | undefined {
 }
 
 /**
- * Whether the reconfig that proposed `membership` is still open when everything up to `delivered`
- * is committed. Its version is its zxid. The version of the first configuration names an epoch, not
- * a transaction.
+ * Whether the reconfig that proposed `membership` is still uncommitted, given that everything up to
+ * `delivered` is committed. A configuration's version is the zxid of its reconfig. The exception is
+ * an ensemble's first configuration, which has no reconfig, and whose version only names an epoch.
  */
 export function isOpenReconfig({ version }: Membership, delivered: Zxid): boolean {
   return version > delivered && counterOf(version as Zxid) !== 0
@@ -93,21 +94,26 @@ export class Members {
   }
 
   /**
-   * The configuration in force, regardless of what other members report. Their reports can be
-   * wrong: Apache members treat an open reconfig as committed once they are synchronised. A leader
-   * that never saw that reconfig refuses every learner that names its version.
+   * The configuration in force according to this member's own history or its leader. Other members'
+   * reports are ignored because they can be wrong: Apache members treat an uncommitted reconfig as
+   * committed once they are synchronised. If this member sent that version to a leader that never
+   * saw the reconfig, the leader would refuse it.
    */
   get proven(): Membership {
     return this.#committed
   }
 
-  /** Whether the voters have changed only according to another member's report. */
+  /**
+   * Whether another member has reported a change of the voters that this member's own history
+   * doesn't confirm yet.
+   */
   get hasUnprovenVoters(): boolean {
     return !hasSameVoters(this.committed, this.#committed)
   }
 
   /**
-   * Every member of a configuration that any member reports as in force, with its newest addresses.
+   * All members of the configurations that this member or any other considers to be in force. Each
+   * member is listed with its newest addresses.
    */
   get known(): Membership {
     const { committed } = this
@@ -133,12 +139,17 @@ export class Members {
     return this.#rules
   }
 
-  /** The configurations under which other members may have a leader. */
+  /**
+   * The quorum rules of all configurations that other members may be using, and under which they
+   * may have elected a leader.
+   */
   get rulesOfOthers(): readonly QuorumRule[] {
     return this.#heard === undefined ? this.#rules : [...this.#rules, quorumRule(this.#committed)]
   }
 
-  /** Whether `id` is one of exactly two voters, in a configuration that counts. */
+  /**
+   * Whether `id` is one of exactly two voters, in the committed configuration or in a proposed one.
+   */
   isOneOfTwo(id: PeerId): boolean {
     return this.#rules.some(rule => withoutOther(rule, id) !== rule)
   }
@@ -160,12 +171,18 @@ export class Members {
     return this.#isAlone
   }
 
-  /** The voters of all configurations that count, sorted by id. Only their votes matter. */
+  /**
+   * The voters of the committed configuration and of any proposed one, sorted by id. Votes from
+   * other members are not counted.
+   */
   get voters(): readonly PeerId[] {
     return this.#voters
   }
 
-  /** Whether any configuration that may count has a `server.N` line for `id`. */
+  /**
+   * Whether any current or proposed configuration that this member knows of has a `server.N` line
+   * for `id`.
+   */
   isListed(id: PeerId): boolean {
     return (memberOf(this.known, id) ?? memberOf(this.lastSeen, id)) !== undefined
   }
@@ -216,8 +233,9 @@ export class Members {
   }
 
   /**
-   * Records that another member reports that this configuration is in force. It counts until
-   * `activate` brings proof. Returns what changed.
+   * Records that another member reports that this configuration is in force. This member uses it
+   * provisionally, until `activate` is called with a configuration that is known to be committed.
+   * Returns what changed.
    */
   hear(membership: Membership): 'nothing' | 'version' | 'members' {
     const before = this.committed
@@ -254,7 +272,10 @@ export class Members {
     return true
   }
 
-  /** Whether `id` is to follow as an observer; undefined when it is not listed. */
+  /**
+   * Whether `id` should join the leader as an observer. Undefined if the configuration doesn't list
+   * `id`.
+   */
   isObserver(id: PeerId): boolean | undefined {
     const member = memberOf(this.committed, id)
     return member === undefined ? undefined : member.role === 'observer'

@@ -1,4 +1,4 @@
-/** Why an election finds no leader, for the administrator. */
+/** Explains to the administrator why an election finds no leader. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
 import { duplicateIdText, named, otherVotersText, questionText } from './disks/disk-text.ts'
@@ -51,9 +51,15 @@ const MISSING_LOG =
 interface ElectionContext {
   /** True if a quorum follows a leader that has this member's id. */
   readonly isLed: boolean
-  /** True while members that were started at the same time as this one may still be starting up. */
+  /**
+   * True shortly after this member has started, when other members that were started with it may
+   * not be up yet.
+   */
   readonly isEarly: boolean
-  /** Members whose reports are newer than the verdict. */
+  /**
+   * The members that have sent a disk report since the verdict, the decision about who may lead,
+   * last changed.
+   */
   readonly confirming: ReadonlySet<PeerId>
 }
 
@@ -73,8 +79,8 @@ export function questionOf(
     return { kind, text: questionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
-  // A member that stays out of the ensemble doesn't block an election, and its disk may have been
-  // emptied since its last report.
+  // Ignore another member that has refused to join the ensemble. It doesn't block an election, and
+  // its disk may have been emptied since its last report.
   const holdsUp = (id: PeerId): boolean => id === core.me || !core.survey.reports.get(id)?.staysOut
   if ([...inConflict].some(holdsUp)) {
     const ids = [...inConflict].sort((a, b) => a - b).join(', ')
@@ -83,14 +89,16 @@ export function questionOf(
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
   const away = core.members.voters.filter(id => !isThere(statuses, id))
-  // A member that has a leader isn't a candidate. It is merely cut off from this member.
+  // A member that already has a leader isn't a candidate in this election. Its ensemble works, and
+  // this member just can't reach it.
   const stands = (id: PeerId): boolean =>
     ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
     const what = `the newest data is that of ${named(fit)}, and no voter in this election has it`
-    // A voter that has fallen silent may have written that data after its last report.
+    // A voter that no longer answers may have stored the missing data after its last report, so
+    // tell the administrator to start it first.
     const silent = core.members.voters.filter(
       id => away.includes(id) || (unfit.has(id) && !isStillUnfit(id)),
     )

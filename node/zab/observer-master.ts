@@ -1,7 +1,8 @@
 /**
  * A follower that serves observers in the leader's place (quorum.md "Observer masters"). It
  * synchronises them from its own history, sends them what it delivers, and forwards their requests.
- * It reads from `History`, so proposals that were open when it began are included (ZOOKEEPER-5088).
+ * It reads from `History`, so observers also get the proposals that were still uncommitted when
+ * this member began to serve them (ZOOKEEPER-5088).
  */
 import { epochOf, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -21,7 +22,9 @@ import { LearnerSync } from './leader-sync.ts'
 import { ID_IS_CONNECTED, LearnerHandle, readIntroduction } from './learner-handle.ts'
 import { type Route, SessionRoutes } from './session-routes.ts'
 
-/** Packets held back from an Apache observer while it has open syncs. */
+/**
+ * Packets that are held back from an Apache observer until its pending sync requests are answered.
+ */
 interface Held {
   syncs: number
   informs: QuorumPacket[]
@@ -33,13 +36,16 @@ export class ObserverMaster {
   readonly #leaderLink: LinkId
   readonly #handles = new Map<LinkId, LearnerHandle>()
   readonly #learnerSync: LearnerSync
-  /** The origin of each open request, oldest first. Undefined stands for this member itself. */
+  /**
+   * Where each unanswered request came from, oldest first. An entry is the link of an observer, or
+   * undefined for this member's own clients.
+   */
   readonly #syncs: Route[] = []
   readonly #revalidations: Route[] = []
   /**
-   * Apache members accept the answer to a sync only at its place among the commits (SyncRequests).
-   * A zkcluster leader confirms syncs later than that, so the transactions that it commits in the
-   * meantime are held back from Apache's observers.
+   * An Apache member must get the answer to a sync before the commit of any later write
+   * (SyncRequests). A zkcluster leader answers later than that, so the transactions that it commits
+   * in the meantime are held back from Apache's observers.
    */
   readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
@@ -112,8 +118,8 @@ export class ObserverMaster {
       this.#core.send([origin], received)
       return
     }
-    // A zkcluster leader names the transaction after which the answer belongs. Apache's leader
-    // sends the answer at that place.
+    // A zkcluster leader's answer carries the zxid after which it must be passed on. An Apache
+    // leader sends its answer at the right point among the commits, so it needs no zxid.
     const isBefore = ({ zxid }: QuorumPacket): boolean =>
       received.zxid === NO_ZXID || zxid <= received.zxid
     for (const inform of held.informs.filter(isBefore)) this.#core.send([origin], inform)
@@ -140,7 +146,8 @@ export class ObserverMaster {
       } else if (opcode === OpCode.createSession) {
         this.#routes.attached(session, origin)
       } else if (this.#routes.hasMoved(session, origin)) {
-        // Drop the request. Its client has moved on from the connection that it was sent on.
+        // Drop the request, because its client has since reconnected elsewhere. Forwarding it could
+        // put it after newer requests of the same session.
         return
       }
     }
@@ -202,8 +209,8 @@ export class ObserverMaster {
         return
       case PacketType.ackEpoch:
         if (handle.phase !== 'offered') break
-        // The observer has followed another master that was further ahead in this epoch. Its
-        // transactions are committed, and must not be truncated.
+        // Refuse an observer that is ahead of this member in the current epoch. It got its extra
+        // transactions from another master, so they are committed, and must not be truncated.
         if (epochOf(received.zxid) === this.#epoch && received.zxid > history.delivered) {
           this.#close(handle, 'is ahead of this member')
           return
@@ -259,7 +266,8 @@ export class ObserverMaster {
       }
       if (former !== undefined) this.#close(former, 'replaced by a newer link')
       handle.leaderInfoSent()
-      // Tells zkcluster observers that this member delivers all earlier epochs before it serves.
+      // Sending our features tells a zkcluster observer that this master isn't Apache, and so has
+      // applied all transactions of earlier epochs before it serves.
       const features = handle.features === 0 ? 0 : options.features
       const data = encodeLeaderInfo(features)
       this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), data))

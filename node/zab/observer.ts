@@ -38,13 +38,15 @@ export class Observer {
     const { history } = this.#core
     if (zxid <= history.last) return false
     if (data === null || !isSuccessor(history.last, zxid)) {
-      // ZOOKEEPER-5088: an observer that accepts a gap lacks transactions for ever.
+      // Leave if there is a gap. An observer that accepted it would never get the missing
+      // transactions (ZOOKEEPER-5088).
       this.#core.leave(`inform ${hex(zxid)} after ${hex(history.last)}: something is missing`)
       return false
     }
     const entry = { zxid, bytes: data }
     history.append(entry)
-    // No ack, and no wait for the disk: other members have made it durable.
+    // Don't send an ack or wait for the disk, because a quorum has already made the transaction
+    // durable.
     this.#core.emit({ do: 'append', entries: [entry], ackTo: undefined, isRun: false })
     if (isServing) this.#core.emit({ do: 'deliver', entries: history.deliverTo(zxid) })
     return true

@@ -12,7 +12,7 @@ export interface ZabOptions {
   readonly syncLimitTicks: number
   /**
    * How long a leader may be silent before a quorum gives it up (`leader.timeoutMs`). With 0, only
-   * initLimit and syncLimit apply, and elections pass no member over.
+   * initLimit and syncLimit apply, and elections don't avoid members that have just failed to lead.
    */
   readonly leaderTimeoutMs: number
   /**
@@ -23,8 +23,8 @@ export interface ZabOptions {
   /** A commit counts as late if it takes longer than this. */
   readonly lateCommitMs: number
   /**
-   * For every n-th transaction, the acks are reported to the metrics, each with its sender. With 0,
-   * no acks are reported.
+   * The acks of one in this many transactions are reported to the latency metrics, each with its
+   * sender. With 0, no acks are reported.
    */
   readonly ackTimedEvery: number
   /**
@@ -33,8 +33,9 @@ export interface ZabOptions {
    */
   readonly connectLimitTicks: number
   /**
-   * How long an elected leader without a quorum ignores voters that look for a leader
-   * (`leader.maxTimeToWaitForEpoch`). By default it is one tick, doubled after each failure.
+   * How long an elected leader waits for its quorum before it steps down for voters that are still
+   * looking for a leader (`leader.maxTimeToWaitForEpoch`). By default it is one tick, doubled after
+   * each failure.
    */
   readonly epochWaitMs: number | undefined
   /** First and longest pause between repeated notifications. */
@@ -43,8 +44,9 @@ export interface ZabOptions {
   /** How long a quorum waits for a better vote. */
   readonly finalizeWaitMs: number
   /**
-   * Pauses before the second, third ... attempt to reach the elected leader. The first pause is
-   * short: a learner often knows the result a moment before the leader does and opens its port.
+   * The pauses between attempts to connect to the elected leader. The first pause is short, because
+   * a learner often knows the election result just before the leader does, and the leader opens its
+   * port a moment later.
    */
   readonly connectRetryMs: readonly number[]
   readonly isReconfigEnabled: boolean
@@ -55,18 +57,24 @@ export interface ZabOptions {
   /** Fewer than `historyCount` are kept if their total size exceeds this limit. */
   readonly historyMostBytes: number
   /**
-   * If true, a learner that is further behind is synchronised from the log on disk
-   * (`zookeeper.snapshotSizeFactor` >= 0).
+   * If true, a learner that needs older transactions than those in memory is synchronised from the
+   * transaction log on disk (`zookeeper.snapshotSizeFactor` >= 0).
    */
   readonly isLogSynced: boolean
   /** If true, every learner gets a snapshot (`zookeeper.forceSnapshotSync`). */
   readonly isSnapshotForced: boolean
-  /** Limits of simultaneous synchronisations. Observers beyond them must reconnect later. */
+  /**
+   * The most snapshot and DIFF synchronisations that may run at the same time. An observer that
+   * would exceed a limit is disconnected, and must try again later.
+   */
   readonly snapSyncsMax: number
   readonly diffSyncsMax: number
   /** History is sent in slices of this many transactions, so that other learners get their turn. */
   readonly sliceCount: number
-  /** The leader ends its epoch instead of proposing a zxid with this counter. */
+  /**
+   * When the counter, the low 32 bits of the zxid, would reach this value, the leader ends its
+   * epoch instead of proposing.
+   */
   readonly lastCounter: number
   /** Bits of Feature that this member offers to other zkcluster members. */
   readonly features: number
@@ -100,8 +108,8 @@ export interface ZabOptions {
    */
   readonly hasObserverMasters: boolean
   /**
-   * If true, an external oracle may speak for the other of two voters (`oraclePath`); see
-   * oracle.ts.
+   * If true, an external oracle decides whether one of two voters may continue while the other is
+   * unreachable (`oraclePath`). See oracle.ts.
    */
   readonly hasOracle: boolean
   /**
@@ -110,8 +118,9 @@ export interface ZabOptions {
    */
   readonly emptyWaitMs: number
   /**
-   * How long voters that have all just started wait for the other members. One of those may hold
-   * another history, and a leader with a quorum is never overturned.
+   * How long voters that have all just started wait for the other members. One of those may hold a
+   * different history. That must be noticed before the election ends, because a leader with a
+   * quorum is never deposed for it.
    */
   readonly startWaitMs: number
   /**

@@ -18,7 +18,10 @@ export class Oracle {
     this.#core = core
   }
 
-  /** Asks unless a question is open. Returns whether an answer will come. */
+  /**
+   * Asks the oracle, unless an earlier question is still unanswered. Returns whether an answer will
+   * come.
+   */
   ask(): boolean {
     const { disk, history, me, members, options } = this.#core
     if (!options.hasOracle || !members.isOneOfTwo(me)) return false
@@ -30,7 +33,10 @@ export class Oracle {
     return true
   }
 
-  /** Whether `token` is that of the open question; if so, closes the question. */
+  /**
+   * Returns whether `token` belongs to the unanswered question, and if so, marks that question as
+   * answered.
+   */
   takes(token: number): boolean {
     if (token !== this.#token) return false
     this.#token = -1

@@ -1,7 +1,7 @@
 /**
  * One member of the ensemble as a state machine: `step(input)` returns the effects to execute. It
  * uses no clock, socket or file, and never throws because of what other members send. An
- * InvariantError means that this member itself is wrong and must stop.
+ * InvariantError means that this member's own state is inconsistent, and the member must stop.
  *
  *   looking --vote--> leading | following | observing --leave--> settling --settled--> looking
  *
@@ -65,7 +65,10 @@ export interface PeerDescription {
   readonly delivered: Zxid
   readonly committedConfig: Membership
   readonly lastSeenConfig: Membership
-  /** Whether the voters have changed only according to another member's report (`Members`). */
+  /**
+   * Whether another member has reported a change of the voters that this member's own history
+   * doesn't confirm yet (`Members`).
+   */
   readonly hasUnprovenVoters: boolean
   /** The id of the ensemble that the data belongs to, or 0 if none is known. */
   readonly ensembleId: bigint
@@ -79,7 +82,8 @@ export interface PeerDescription {
    */
   readonly split: string | undefined
   /**
-   * Whether an administrator has chosen this disk, and no quorum has begun an epoch with it yet.
+   * Whether an administrator has chosen this member's data with `zk recover`, and no leader has
+   * been established with that data yet.
    */
   readonly isChosen: boolean
   /** The voter that serves this observer in the leader's place. */
@@ -108,7 +112,10 @@ interface Appointment {
   readonly isOwn: boolean
 }
 
-/** Limit of members whose messages are kept while a role ends; larger than any ensemble. */
+/**
+ * The maximum number of members whose votes are kept while a role is ending. No real ensemble has
+ * that many.
+ */
 const WAITING_MAX = 1024
 
 export class Peer {
@@ -133,10 +140,13 @@ export class Peer {
   /** A recovery that is carried out once the role has ended. */
   #order: (RecoveryOrder & Situation) | undefined = undefined
   #isRecovering = false
-  /** True if the recorded commits include a transaction of the role's epoch. */
+  /** True once a commit of the current epoch has been recorded on disk. */
   #isEpochNoted = false
 
-  /** `readTree` tells what the tree holds after the effects of earlier steps. */
+  /**
+   * `readTree` returns facts about the tree, as it is once the effects of all earlier steps have
+   * been applied.
+   */
   constructor(
     options: ZabOptions,
     state: DurableState,
@@ -171,7 +181,10 @@ export class Peer {
     return this.#core.members.mayLead(id)
   }
 
-  /** Whether these voters are a quorum in every configuration that counts. */
+  /**
+   * Whether these voters are a quorum in the committed configuration, and also in a proposed one if
+   * there is any.
+   */
   isQuorum(has: (id: PeerId) => boolean): boolean {
     return isQuorumOfAll(this.#core.members.rules, has)
   }
@@ -208,7 +221,8 @@ export class Peer {
 
   /**
    * The report of this member's disk, followed by those of the other members that it has heard.
-   * While it serves, the members that serve with it are left out.
+   * While this member serves, the result leaves out the other members that serve under the same
+   * leader.
    */
   disks(): Disks {
     const all = [...this.#core.disks()]
@@ -300,7 +314,8 @@ export class Peer {
         if (this.#isSettling && input.generation === this.#generation) this.#onSettled(input.state)
         return
       case 'diskFailed':
-        // While the disk fails, `settle` gets no answer, and this member takes no part.
+        // End the role. As long as the disk keeps failing, the effect `settle` isn't answered, so
+        // this member never starts another election.
         if (!this.#isSettling) this.#core.leave(`disk: ${input.reason}`, undefined, true)
         return
       case 'replaced':
@@ -319,9 +334,9 @@ export class Peer {
   }
 
   /**
-   * Sends the current vote on a new election connection. Apache repeats the last vote that it sent,
-   * which may be older than writes of this member. A peer with an emptied disk would then take that
-   * vote for the best.
+   * Sends the current vote on a new election connection. Apache repeats the last vote that it sent
+   * instead, but that vote may predate some of this member's writes. A peer with an emptied disk
+   * would then underestimate our history, and could help to elect a leader without those writes.
    */
   #onPeerUp(peer: PeerId): void {
     this.#core.contacts.onPeerUp(peer)
@@ -422,7 +437,8 @@ export class Peer {
     else if (!survey.knowsForeignMember(from))
       this.#core.warn('member of another ensemble', { member: from, why: reason })
     survey.addForeignMember(from)
-    // The answer tells the sender why no member elects it.
+    // Answer the sender, so that it learns that we belong to another ensemble, and why it gets no
+    // votes from us.
     const isAsked = state === SenderState.looking && !this.#isSettling
     if (isAsked && !(this.#active instanceof Election)) this.#answer(from)
   }
@@ -473,8 +489,8 @@ export class Peer {
   }
 
   /**
-   * Captures what a recovery needs to know. Call it before leaving the role, because afterwards a
-   * leader no longer knows that it led.
+   * Captures what a recovery needs to know. Call it before leaving the role, because the recovery
+   * depends on whether this member was the leader, which isn't known afterwards.
    */
   #situation(): Situation {
     const { contacts, survey } = this.#core
@@ -521,7 +537,8 @@ export class Peer {
   }
 
   /**
-   * The first commit of an epoch is recorded at once, so that a later loss of the log is noticed.
+   * Records the first commit of an epoch on disk at once. If the transaction log is lost later,
+   * this record shows that the member had data.
    */
   #noteEpoch(): void {
     const { disk, history } = this.#core

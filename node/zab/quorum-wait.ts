@@ -1,11 +1,11 @@
 const FIRST_HALF_TICKS = 2
 
 /**
- * How long an elected leader without a quorum waits before it gives way to a voter that looks for a
- * leader. Voters can be lost between their vote and their first packet, or change their vote
- * (ZOOKEEPER-3109). Without this limit all other members would wait for initLimit. The wait doubles
- * with each consecutive failure, so that slow followers get enough time. A wait of `fixedMs`
- * (`leader.maxTimeToWaitForEpoch`) never changes.
+ * How long an elected leader waits for its quorum before it steps down for a voter that is still
+ * looking for a leader. The quorum may never come, because voters can fail after voting, or change
+ * their vote (ZOOKEEPER-3109). Without this limit all other members would wait for initLimit. The
+ * wait doubles with each consecutive failure, so that slow followers get enough time. If `fixedMs`
+ * (`leader.maxTimeToWaitForEpoch`) is set, the wait is always that long.
  */
 export class QuorumWait {
   readonly #firstHalfTicks: number

@@ -7,7 +7,10 @@ export interface QuorumRule {
   /** The voters, sorted by id. */
   readonly voters: readonly PeerId[]
   readonly weights: ReadonlyMap<PeerId, number>
-  /** Whether groups decide; otherwise a majority does. */
+  /**
+   * True if quorums are determined by groups and weights, and false if a simple majority is a
+   * quorum.
+   */
   readonly isHierarchical: boolean
   /** Voters of each group whose total weight is not 0. */
   readonly groups: readonly (readonly PeerId[])[]
@@ -29,7 +32,7 @@ export function weightIn(rule: QuorumRule, id: PeerId): number {
   return rule.weights.get(id) ?? 0
 }
 
-/** Whether the members for which `has` is true are a quorum. Only voters are asked. */
+/** Whether the members for which `has` is true are a quorum. `has` is called only for voters. */
 export function isQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolean {
   if (rule.isHierarchical) return isHierarchicalQuorum(rule, has)
   let count = 0

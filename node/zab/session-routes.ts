@@ -1,8 +1,8 @@
 /**
- * How each session reaches an observer master: through one of its observers, or directly. A client
- * may send a write through an observer and then move, so that the write arrives after later writes
- * of its session. The master must drop that write. The leader cannot recognise it, because it gets
- * all these sessions on the same link.
+ * Tracks on an observer master where each session's client is connected: to one of its observers,
+ * or to the master itself. A client may send a write through an observer and then reconnect
+ * elsewhere, so that this write arrives after later writes of its session. The master must drop
+ * that write. The leader cannot recognise it, because it gets all these sessions on the same link.
  */
 import { type SessionId, sessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -22,7 +22,7 @@ export class SessionRoutes {
     this.#routes.set(session, route)
   }
 
-  /** Whether the client has continued the session through another route since. */
+  /** Whether the session's client is now connected through a different route than `route`. */
   hasMoved(session: SessionId, route: Route): boolean {
     return this.#routes.has(session) && this.#routes.get(session) !== route
   }

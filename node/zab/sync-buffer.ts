@@ -19,7 +19,7 @@ export type SyncKind = 'diff' | 'trunc' | 'snap' | 'reset'
 
 export class SyncBuffer {
   readonly kind: SyncKind
-  /** The transaction directly before the history that follows. */
+  /** The zxid of the transaction just before the first one that the leader sends. */
   readonly start: Zxid
   readonly #entries: Entry[] = []
   #last: Zxid
@@ -68,9 +68,10 @@ export class SyncBuffer {
   }
 
   /**
-   * Updates `history` and returns the steps that bring disk and memory to the same state. Entries
-   * that TRUNC would remove and the leader would send again stay in the log: they may have been
-   * acknowledged, and an Apache leader still counts those acks.
+   * Updates `history` and returns the steps that bring disk and memory to the same state. If TRUNC
+   * would remove entries that the leader then sends again, they are left in the log. This member
+   * may have acknowledged them, and an Apache leader still counts those acks, so they must not be
+   * missing even for a moment.
    */
   steps(history: History): Step[] {
     const steps: Step[] = []
@@ -116,7 +117,8 @@ export class SyncBuffer {
   }
 
   #propose(zxid: Zxid, data: Uint8Array | null): string | undefined {
-    // The leader may send a proposal twice: as history and as live traffic.
+    // Ignore duplicates. The leader may send a proposal twice: once as part of the history, and
+    // once in the normal broadcast.
     if (zxid <= this.#last) return undefined
     if (data === null) return `proposal ${hex(zxid)} without a transaction`
     if (!isSuccessor(this.#last, zxid)) {

@@ -3,7 +3,10 @@ import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
 import type { History } from './history.ts'
 
 export type SyncPlan =
-  /** The learner's history is a prefix: send what follows entry `from` of the history. */
+  /**
+   * The learner's history is a prefix of the leader's. Send it the rest, starting at the index
+   * `from` of the leader's history.
+   */
   | { readonly kind: 'diff'; readonly zxid: Zxid; readonly from: number }
   /** The learner truncates its log after `zxid`, then continues as with DIFF. */
   | { readonly kind: 'trunc'; readonly zxid: Zxid; readonly from: number }

@@ -4,9 +4,9 @@
  * arrived. That proves that no newer leader can have committed anything before the sync
  * (ZOOKEEPER-1675: sync and read are linearizable).
  *
- * Apache learners get the answer that Apache's leader gives: unconfirmed, and at its place among
- * the commits, before the commit of any later write. Their CommitProcessor accepts answers only in
- * the order of its requests. An answer out of order blocks all its clients for good.
+ * Apache learners are answered as an Apache leader would answer them: without waiting for a ping,
+ * and before the commit of any later write. Their CommitProcessor accepts answers only in the order
+ * of its requests. An answer out of order blocks all its clients for good.
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
@@ -34,15 +34,17 @@ export class SyncRequests {
   readonly #noted: (ping: QuorumPacket) => QuorumPacket
   readonly #open: OpenSync[] = []
   /**
-   * The syncs of Apache's learners, oldest first. Each waits for a later commit than the one
-   * before.
+   * The pending syncs of Apache's learners, oldest first. They are also in the order of the commits
+   * that they wait for.
    */
   readonly #plain: PlainSync[] = []
   /** Latest round of pings sent, and latest round that a quorum has answered. */
   #round = 0
   #confirmed = 0
 
-  /** `noted` adds to each ping what the leader tells about itself. */
+  /**
+   * `noted` adds the leader's status, such as its timeout and whether it is stuck, to each ping.
+   */
   constructor(
     core: Core,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
@@ -63,7 +65,9 @@ export class SyncRequests {
     }
     const isConfirmed = this.#core.options.isSyncConfirmed
     const isIdle = this.#round === this.#confirmed
-    // A round in flight began before this sync arrived, so the next round is for this sync.
+    // This sync must wait for the next round of pings. A round that is already under way began
+    // before the sync arrived, so its answers don't prove that this member was still the leader
+    // then.
     const round = isConfirmed ? this.#round + 1 : 0
     const zxid = this.#core.history.last
     this.#open.push({ token, link, zxid, round })
@@ -102,7 +106,7 @@ export class SyncRequests {
     if (count > 0) this.#open.splice(0, count)
   }
 
-  /** Sends a PING to every learner that gets live traffic. */
+  /** Sends a PING to every learner that has been sent NEWLEADER. */
   ping(lastProposed: Zxid): void {
     const to: LinkId[] = []
     for (const handle of this.#handles.values()) {
@@ -131,7 +135,7 @@ export class SyncRequests {
   beginRound(lastProposed: Zxid): number {
     const round = ++this.#round
     this.ping(lastProposed)
-    // The only voter of a configuration has no answers to wait for.
+    // Check for confirmation at once, because a leader that is the only voter needs no answers.
     this.#confirm(lastProposed)
     return round
   }

@@ -12,8 +12,8 @@ export interface Vote {
 /** How an election ends. */
 export interface Decision extends Vote {
   /**
-   * The leader already has its quorum without this member. If false, the quorum includes this
-   * member.
+   * True if the leader already has a quorum without this member. False if this member's vote is
+   * part of the quorum.
    */
   readonly isEstablished: boolean
   /** The id of the leader's ensemble, or 0 if it is unknown. */

@@ -22,7 +22,7 @@ export class Voting {
     return this.#vote
   }
 
-  /** This member's vote when a quorum last agreed. */
+  /** The vote that this member held when a quorum last agreed on a leader. */
   get elected(): Vote | undefined {
     return this.#elected
   }
@@ -40,7 +40,10 @@ export class Voting {
     return !this.#isResigned && !this.#isStopping
   }
 
-  /** The next epoch that this member begins is above this one. */
+  /**
+   * A lower bound for epochs: the next epoch that this member begins as leader will be higher than
+   * this.
+   */
   get epochFloor(): number {
     return this.#epochFloor
   }
@@ -75,8 +78,8 @@ export class Voting {
   }
 
   /**
-   * Makes the vote name the leader's epoch from now on, instead of the epoch that the leader had
-   * during the election.
+   * Puts the leader's new epoch into the vote that this member sends to others. Until now, the vote
+   * had the epoch that the leader had during the election.
    */
   establish(epoch: number): void {
     this.#vote = { ...this.#vote, peerEpoch: BigInt(epoch) }

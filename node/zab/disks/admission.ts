@@ -1,8 +1,9 @@
 /**
- * Decides what a learner does with its data when it meets its leader. It either uses the data,
- * replaces it with a snapshot, or stays out and leaves it alone (consensus.md "Wrong disks").
- * Comparing the terms of the two disks (`terms.ts`) usually decides. Otherwise a checksum and the
- * leader's snapshot decide.
+ * Decides what a learner does with its data when it meets its leader. It can build on its data,
+ * replace the data with a snapshot, or refuse to join and leave the data untouched
+ * (consensus.md "Wrong disks"). Usually it is enough to compare the terms of the two disks, which
+ * are their ranges of transactions per epoch (`terms.ts`). Otherwise the learner compares the
+ * checksum of one transaction, and examines the leader's snapshot.
  */
 
 import { unreachable } from '../../../lib/base/invariant.ts'
@@ -45,16 +46,19 @@ export class DiskAdmission {
   #leaderId: bigint | undefined = undefined
   #leader: DiskReport | undefined = undefined
   #isSnapshot = false
-  /** Why the data is set aside before the leader's history replaces it. */
+  /**
+   * The reason for saving a copy of the local data before the leader's history replaces it.
+   * Undefined if no copy is needed.
+   */
   #setAside: string | undefined
   /**
-   * True if equal zxids may not mean equal transactions, so that neither DIFF nor TRUNC can be
-   * used.
+   * True if this member and the leader may have different transactions under the same zxid. DIFF
+   * and TRUNC rely on zxids, so a snapshot is needed.
    */
   #needsSnapshot = false
   /**
-   * True if only the leader's snapshot can show whether the leader's history continues this
-   * member's.
+   * True if this member must examine the leader's snapshot before accepting it, because nothing
+   * else shows whether the leader's history continues this member's.
    */
   #isOnTrial: boolean
 
@@ -65,12 +69,14 @@ export class DiskAdmission {
     const { disk, survey } = core
     const leader = survey.reports.get(Number(decision.leader))
     const own = { currentEpoch: disk.statedEpoch, lastZxid: disk.statedLast }
-    // A leader's vote keeps the zxid of its election, while its report shows what it has now.
+    // Use the zxid in the leader's disk report if it is newer. The zxid in its vote dates from its
+    // election, and isn't updated afterwards.
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
-    // The leader was elected because of its data, although its epoch and zxid are lower than ours.
-    // It would step down if we reported our newer history, so ask for a snapshot instead.
+    // The election preferred this leader because of what its disk holds, although its epoch and
+    // zxid are lower than ours. It would step down if we reported our newer history, so ask for a
+    // snapshot instead.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
       const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -80,10 +86,10 @@ export class DiskAdmission {
   }
 
   /**
-   * The ensemble id that the data will have after the synchronisation. If the leader has none, this
-   * member cannot prove that its former identity is the ensemble's, so that identity is no longer
-   * final. The member still keeps it as a proposal, so that the next leader doesn't have to choose
-   * a new id.
+   * The ensemble id that the data will have after the synchronisation. If the leader has no id,
+   * this member can't be sure that its own id is still the ensemble's, so it no longer marks that
+   * id as final. It keeps the id as a provisional one, so that the next leader doesn't have to
+   * choose a new id.
    */
   get ensembleId(): bigint {
     const { ensembleId } = this.#own
@@ -97,7 +103,10 @@ export class DiskAdmission {
     return (this.#leaderId ?? NO_ID) !== NO_ID
   }
 
-  /** The newest recovery that the history will have after the synchronisation. */
+  /**
+   * The most recent recovery (`zk recover`) that this member's history will include after the
+   * synchronisation.
+   */
   get recovery(): Recovery | undefined {
     return (this.#leader ?? this.#own).recovery
   }
@@ -121,8 +130,8 @@ export class DiskAdmission {
       return false
     }
     if (epoch < currentEpoch && resync === undefined) {
-      // A quorum follows that leader, so no quorum can have entered the higher epoch that this disk
-      // records.
+      // This disk's epoch is higher than the leader's, although a quorum follows that leader. So no
+      // quorum of this ensemble can ever have entered the disk's epoch.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
       const isReported = survey.reports.has(Number(this.#decision.leader))
       const isOurs = isSameEnsemble(this.#own.ensembleId, this.#decision.ensembleId)
@@ -146,7 +155,8 @@ export class DiskAdmission {
     this.#leaderId = ensembleId
     this.#leader = leader
     if (leader !== undefined) this.#core.survey.hear(Number(this.#decision.leader), leader)
-    // A member that asks for a snapshot hasn't told the leader where its log ends.
+    // If this member has asked for a snapshot, the zxid in the packet isn't a common point, because
+    // the member hasn't told the leader where its log really ends.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
     const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
     const { hasNoRecord } = this.#core.disk
@@ -207,8 +217,9 @@ export class DiskAdmission {
     if (this.#isRecovered) return this.#object(DIFFERS, true)
     if (this.#isOfOtherVoters) {
       if (continues === 'behind') return this.#refuse(LACKS, false)
-      // Keep a copy of the data, because no reconfig led to these voters and the comparison only
-      // looked at a sample.
+      // Save a copy of the local data if the leader's voters don't come from a reconfig. We then
+      // have no proof that the leader has all our changes, because comparing the trees only checks
+      // a sample.
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
@@ -238,8 +249,9 @@ export class DiskAdmission {
   }
 
   /**
-   * Called when the leader is about to replace the local history after `start`. Apache's leaders
-   * send no ANCESTRY, so only `start` can show that they lack committed transactions.
+   * Called when the leader is about to replace the local history after `start`. An Apache leader
+   * sends no ANCESTRY packet, so `start` is our only way to notice that it lacks transactions that
+   * this member knows to be committed.
    */
   onStart(kind: SyncKind, start: Zxid): void {
     this.#isSnapshot = kind === 'snap'
@@ -273,12 +285,13 @@ export class DiskAdmission {
   /**
    * Handles a local tree that differs from the leader's although the zxids match. A snapshot
    * repairs that, at most once per epoch. If the digests still differ after the snapshot, the
-   * leader must be computing them differently.
+   * leader must be computing them differently, and another snapshot wouldn't help.
    */
   onWrongTree(epoch: number): void {
-    // Stop trusting other members' disks, in case this member is elected before it is repaired. A
-    // DIFF would leave Apache learners with a tree that differs from this member's, and they keep
-    // serving even when their digest differs.
+    // If this member is elected before its tree is repaired, it must send snapshots to its Apache
+    // learners. So stop assuming that their disks match ours. A DIFF would leave Apache learners
+    // with a tree that differs from this member's, and they keep serving even when their digest
+    // differs.
     this.#core.survey.doubtDisk(undefined)
     const reason = 'the tree differs from that of the leader'
     if (!this.#core.disk.repairTree(epoch, reason)) return
@@ -295,7 +308,8 @@ export class DiskAdmission {
     const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
-    // The votes for a leader name its new epoch only once it is established.
+    // Check the epoch in the votes too. They name the leader's new epoch only once that leader is
+    // established, so a match shows that a quorum follows it.
     const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch) && !this.#isOfOtherVoters
     const isOverruled = this.#core.options.hasOracle || (this.#leader === undefined && isFollowed)
     if (!isRecovered && (hasForeignId || !isOverruled)) return this.#refuse(what, isDifferent)
@@ -303,7 +317,7 @@ export class DiskAdmission {
     return true
   }
 
-  /** Leaves a leader, and does not follow it again until something changes there. */
+  /** Leaves the leader, and refuses to follow it again until its epoch or history changes. */
   #refuse(what: string, isDifferent: boolean): false {
     this.#core.disk.endTrial()
     this.#core.stayOut(this.#decision, what, isDifferent)

@@ -2,8 +2,8 @@
  * Checks whether the history of a learner is a prefix of its leader's. Zxids alone do not prove it:
  * an ensemble that was started afresh or restored from an old copy numbers its transactions as
  * before. So zkcluster members compare the checksum of one transaction before a DIFF or TRUNC
- * begins. Apache members send no checksum; with them the digest in the next transaction shows the
- * difference.
+ * begins. Apache members send no checksum. With them, a difference is noticed only when the tree
+ * doesn't match the digest in the next transaction.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
@@ -40,7 +40,10 @@ export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
   return index < 0 || history.zxidAt(index) !== zxid ? undefined : history.at(index).bytes
 }
 
-/** What a learner knows once it has read ANCESTRY. */
+/**
+ * The facts from which a learner judges its leader's history, once it has received the ANCESTRY
+ * packet.
+ */
 export interface AncestryEvidence {
   readonly own: DiskReport
   /** Whether the disk has no record of what it held before (`OwnDisk.hasNoRecord`). */
@@ -54,7 +57,10 @@ export interface AncestryEvidence {
   readonly isSameTxn: boolean | undefined
 }
 
-/** What following the leader means for the learner's data. These names appear in log messages. */
+/**
+ * How the leader's history relates to the learner's, which determines what happens to the learner's
+ * data if it follows. These names appear in log messages.
+ */
 export type AncestryFinding =
   | 'would truncate acknowledged writes'
   | 'leader lacks acknowledged writes'
@@ -84,15 +90,18 @@ export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
   return 'no write is at risk'
 }
 
-/** Whether equal zxids may name different transactions, so that DIFF and TRUNC cannot be used. */
+/**
+ * Whether the learner and the leader may have different transactions under the same zxid. DIFF and
+ * TRUNC rely on zxids, so the learner then needs a snapshot.
+ */
 export function needsSnapshot(evidence: AncestryEvidence): boolean {
   if (evidence.isSameTxn === false || haveSameTerm(evidence) === false) return true
   return isUnproven(evidence) && evidence.own.last > 0n
 }
 
 /**
- * Whether the terms prove that the leader has the last write of the learner's disk, and that this
- * write is from before `epoch`.
+ * Whether the learner's last write is from before `epoch`, and is known to be in the leader's
+ * history. The proof comes from comparing the terms of the two histories (`terms.ts`).
  */
 export function holdsLastWrite(
   leader: DiskReport | undefined,

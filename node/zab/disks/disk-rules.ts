@@ -1,6 +1,6 @@
 /**
  * The rules for wrong and lost disks during one election (consensus.md "Wrong disks"): which
- * members may lead, which have a vote, and how long to wait for those that are away.
+ * members may lead, which have a vote, and how long to wait for members that can't be reached.
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -13,9 +13,12 @@ export class DiskRules {
   readonly #core: Core
   #verdict: Verdict
   readonly #confirming = new Set<PeerId>()
-  /** Voters whose disks are empty or incomplete while others hold transactions. */
+  /**
+   * The voters that may not vote, because their disks are empty or have lost transactions while
+   * other members hold data.
+   */
   readonly #voteless = new Set<PeerId>()
-  /** Votes received while this member had no vote of its own. */
+  /** The votes that this member received while it wasn't allowed to vote itself. */
   readonly #overheard = new Map<PeerId, Notification>()
 
   constructor(core: Core) {
@@ -27,7 +30,10 @@ export class DiskRules {
     return this.#verdict
   }
 
-  /** Members that have reported since the verdict last changed. Other reports may be outdated. */
+  /**
+   * The members that have sent a disk report since the verdict, the decision about who may lead,
+   * last changed. The reports of other members may be outdated.
+   */
   get confirming(): ReadonlySet<PeerId> {
     return this.#confirming
   }
@@ -52,8 +58,9 @@ export class DiskRules {
   }
 
   /**
-   * Returns this member's own vote. A member in a conflict doesn't propose itself, because Apache's
-   * members pass on any vote.
+   * Returns this member's own vote. A member whose history conflicts with another's doesn't vote
+   * for itself. Apache's members know nothing of the conflict, so they could adopt that vote and
+   * elect it.
    */
   ownVote(): Vote {
     const vote = this.#core.ownVote()
@@ -64,8 +71,9 @@ export class DiskRules {
   }
 
   /**
-   * The votes that gave this member its own vote back. Its disk no longer shows what it has
-   * acknowledged, so in every round it must support a history as good as the best of these.
+   * The votes of the other voters, if this member lost data and may vote only because it has heard
+   * from all of them. Its disk no longer shows what it has acknowledged. So in every round, it may
+   * only support a candidate whose history is as new as the best of these votes.
    */
   get votesForLostHistory(): readonly Vote[] {
     if (!this.#core.disk.hasHeardAll) return []
@@ -89,8 +97,8 @@ export class DiskRules {
   }
 
   /**
-   * Records the vote of a looking member. A zxid of -1 means that it has no vote (disk.md
-   * "Recovery").
+   * Records the vote of a member that is looking for a leader. A zxid of -1 means that the sender
+   * has lost its data and may not vote (disk.md "Recovery").
    */
   hear(from: PeerId, vote: Notification): void {
     if (vote.zxid === -1n) this.#voteless.add(from)
@@ -101,7 +109,8 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member loses its vote, because its disk is empty and the sender's is not.
+   * Returns whether this member loses its right to vote because of this notification. That happens
+   * if its own disk is empty and the sender has data.
    */
   loseVoteBy({ zxid }: Notification): boolean {
     if (zxid <= 0n || !this.#core.disk.seeHistory()) return false
@@ -114,10 +123,10 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member gets its vote back, because an administrator has chosen the sender.
-   * That requires that the sender hasn't entered a new epoch since the recovery. In a later epoch,
-   * this member may have acknowledged and then lost transactions, which the administrator's
-   * decision doesn't cover.
+   * Returns whether this member may vote again, because an administrator has chosen the sender's
+   * data with `zk recover`. That requires that the sender hasn't entered a new epoch since the
+   * recovery. In a later epoch, this member may have acknowledged and then lost transactions, which
+   * the administrator's decision doesn't cover.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
@@ -129,11 +138,11 @@ export class DiskRules {
   }
 
   /**
-   * Gives this member its vote back once every other voter has been heard. This member has lost
-   * transactions. If it voted earlier, it could help to elect a leader without some committed
-   * transactions, because the only other member that has them is away. Once all voters have been
-   * heard, no better history can appear. Returns the other voters' votes if the vote was given
-   * back.
+   * Allows a member that has lost transactions to vote again, once it has heard from every other
+   * voter. Voting any earlier would be unsafe: the only other member with some committed
+   * transaction might be down, and a leader could be elected without that transaction. Once all
+   * voters have been heard, no better history can appear. Returns the other voters' votes if the
+   * vote was given back.
    */
   regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
     const { disk, members, me, history, survey } = this.#core
@@ -141,7 +150,8 @@ export class DiskRules {
       id === me || this.#voteless.has(id) || this.#overheard.has(id)
     if (history.last < 0n || !members.voters.every(isHeard)) return undefined
     const lasts = [...this.#overheard.values()].map(({ zxid }) => zxid)
-    // Acknowledged writes would be lost for certain, so an administrator must decide.
+    // If no voter has the transactions that are missing here, acknowledged writes would certainly
+    // be lost. This member then may not vote until an administrator has decided.
     const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
     if (!isDecided && disk.hasHoleBeyond(lasts)) return undefined
     disk.hearAll()
@@ -150,9 +160,9 @@ export class DiskRules {
   }
 
   /**
-   * Decides whether to stay out of an established ensemble without even promising an epoch, so that
-   * the disk remains untouched. The leader's notification may be old, so it isn't enough that it
-   * lacks this member's changes: it must also show changes that this member lacks. `DiskAdmission`
+   * Decides whether to refuse an established leader without even connecting to it, so that nothing
+   * is written to this disk. We refuse only if each side has changes that the other lacks. If the
+   * leader merely seems to lack our changes, its notification may just be old. `DiskAdmission`
    * decides all other cases, from what the leader reports after connecting.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
@@ -166,7 +176,10 @@ export class DiskRules {
     return true
   }
 
-  /** The observers to wait for, because one may have been promoted while the voters were away. */
+  /**
+   * The observers to wait for in this election. A reconfig may have made one of them a voter while
+   * the voters that we know were down.
+   */
   awaitedObservers(): readonly PeerId[] {
     const { history, isReporting, me, members, survey } = this.#core
     if (!isReporting || !survey.standing.isStarting || history.last <= 0n) return []

@@ -1,4 +1,6 @@
-/** What members tell an administrator who must decide which data is right. */
+/**
+ * The texts that members show to an administrator who has to decide which member's data to keep.
+ */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { Disks } from './verdict.ts'
@@ -54,9 +56,9 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
 }
 
 /**
- * Explains how to give up a member's data. Its list of members must be reset too. If it kept the
- * voters that a recovery has assigned, it would lead with an empty tree, and spread that tree to
- * the others.
+ * Returns instructions for discarding a member's data. They also say to reset the member's server
+ * list. If the member kept the voters that a recovery has assigned, it would become leader with an
+ * empty tree, and replicate that tree to the others.
  */
 export function giveUpText(whom: string): string {
   return (

@@ -1,8 +1,9 @@
 /**
- * The identity of an ensemble: 64 bits, chosen by the first leader whose quorum can store it. Like
- * the history, it is durable on each member before that member acknowledges NEWLEADER, so every
- * later leader of the ensemble has it. Until a leader is established with it, another leader may
- * choose another identity. The lowest bit is set once the identity is final.
+ * The identity of an ensemble: 64 bits, chosen by the first leader whose quorum consists of members
+ * that can store an id, which Apache's can't. Like the history, it is durable on each member before
+ * that member acknowledges NEWLEADER, so every later leader of the ensemble has it. Until a leader
+ * is established with it, another leader may choose another identity. The lowest bit is set once
+ * the identity is final.
  */
 
 /**

@@ -2,10 +2,11 @@
  * Tracks members that claim a different set of voters than this member, although no reconfig leads
  * to that set (consensus.md "Two ensembles").
  *
- * Members that start from a static file use the first zxid of their first epoch, whose counter is
- * 0, as the configuration's version. That version is higher than that of any reconfig that they
- * have forgotten, so it proves nothing. For zkcluster's members, the disk report shows which data
- * would be lost by following them. Apache's members send no such report.
+ * A higher version doesn't prove that such a configuration is newer. Members that start from a
+ * static file take its version from their first epoch, as a zxid with the counter 0. So the version
+ * is higher than that of any earlier reconfig, even one that they have forgotten. For zkcluster's
+ * members, the disk report shows which data would be lost by following them. Apache's members send
+ * no such report.
  */
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
@@ -17,7 +18,7 @@ const CLAIMS_MAX = 1024
 
 export class OtherVoters {
   readonly #members: Members
-  /** The version that each such member named last. */
+  /** For each member that claims different voters, the configuration version that it last sent. */
   readonly #claims = new Map<PeerId, bigint>()
   /** The configuration versions whose leader turned out to lack acknowledged changes. */
   readonly #refuted = new Set<bigint>()
@@ -38,7 +39,8 @@ export class OtherVoters {
   hear(from: PeerId, { config: text, disk }: Notification, isNew: boolean): void {
     const { isReconfigEnabled, proven } = this.#members
     this.#claims.delete(from)
-    // For a new member, the configuration file only lists the members to ask.
+    // Ignore the claim if reconfig is disabled, or if this member is new. A new member's
+    // configuration file only tells it which members to contact, so it may well list other voters.
     if (!isReconfigEnabled || (isNew && proven.version === 0n)) return
     const config = parseConfig(text ?? '')
     if (config === undefined || hasSameVoters(config, proven)) return
@@ -48,8 +50,9 @@ export class OtherVoters {
   }
 
   /**
-   * Whether a member's claim is ignored. A static configuration is accepted only once the committed
-   * voters can't form a quorum without the members that claim it.
+   * Whether to ignore a member's claim that the ensemble has different voters. If the claim comes
+   * from a static configuration file, we accept it only when our committed voters can't form a
+   * quorum without the members that make the claim.
    */
   isIgnored(id: PeerId): boolean {
     const { committed, proven } = this.#members

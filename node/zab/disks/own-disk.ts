@@ -1,6 +1,7 @@
 /**
  * What this member knows about its own disk apart from the log: epochs, identity, the last commit,
- * and whether the data can be trusted. Each change is a transition that asserts what it expects.
+ * and whether the data can be trusted. Every method that changes this state asserts its
+ * preconditions.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
@@ -13,10 +14,14 @@ import { endingAt } from './terms.ts'
 /** Records that the next synchronisation must use a snapshot. */
 export interface Resync {
   /**
-   * If true, the snapshot replaces the data only if it turns out to be a later state of that data.
+   * If true, the member examines the snapshot first, and installs it only if it turns out to be a
+   * later state of the member's own data.
    */
   readonly isOnTrial: boolean
-  /** Why the data must be set aside first, or undefined if it holds nothing of value. */
+  /**
+   * The reason for saving a copy of the local data before it is replaced, or undefined if the data
+   * isn't worth keeping.
+   */
   readonly setAside: string | undefined
 }
 
@@ -32,7 +37,10 @@ export class OwnDisk {
   #committed = NO_ZXID
   /** True if the disk has lost transactions that it held. */
   #isIncomplete = false
-  /** A transaction after a hole in the log. It matters only while the disk is incomplete. */
+  /**
+   * If transactions are missing from the middle of the log, the zxid of a transaction after them.
+   * It is used only while `#isIncomplete` is true.
+   */
   #holeUpTo: Zxid | undefined = undefined
   /** True if another voter holds transactions, so the ensemble is not new. */
   #hasSeenHistory = false
@@ -41,12 +49,18 @@ export class OwnDisk {
    * the newest history.
    */
   #hasHeardAll = false
-  /** True if a recovery at another member has accepted what this disk has lost. */
+  /**
+   * True if an administrator has run a recovery on another member, and so has accepted the loss of
+   * the transactions that are missing here.
+   */
   #isLossAccepted = false
   #isRecoverySuspended = false
   #resync: Resync | undefined = undefined
   #observedEpoch: number | undefined = undefined
-  /** The last epoch in which a snapshot replaced a wrong tree. */
+  /**
+   * The last epoch in which this member fetched a snapshot because its tree differed from the
+   * leader's.
+   */
   #repairedEpoch = -1
 
   /** `ZabOptions` explains `isEmptyTrusted`. */
@@ -73,7 +87,8 @@ export class OwnDisk {
   }
 
   /**
-   * Whether an administrator has chosen this disk, and no quorum has begun an epoch with it yet.
+   * Whether an administrator has chosen this member's data with `zk recover`, and no leader has
+   * been established with that data yet.
    */
   get isChosen(): boolean {
     return this.#recovery?.epoch === this.#currentEpoch
@@ -84,7 +99,7 @@ export class OwnDisk {
     return this.#isRecoverySuspended && this.isChosen
   }
 
-  /** Everything up to here is known to be committed. */
+  /** The zxid up to which all transactions are known to be committed. */
   get committed(): Zxid {
     return this.#committed
   }
@@ -94,8 +109,8 @@ export class OwnDisk {
   }
 
   /**
-   * Set if an established leader's epoch is lower than one that this member has promised to another
-   * leader. In that epoch, this member can only observe.
+   * The epoch in which this member may only observe, if any. It is set if the established leader's
+   * epoch is lower than one that this member has promised to another leader.
    */
   get observedEpoch(): number | undefined {
     return this.#observedEpoch
@@ -103,7 +118,8 @@ export class OwnDisk {
 
   /**
    * Whether the disk has no record of what it held before, because it is new or its files are in
-   * Apache's format. So it may have lost transactions, and any that it has may have been committed.
+   * Apache's format. We must then assume that it may have lost transactions, and that every
+   * transaction on it may have been committed.
    */
   get hasNoRecord(): boolean {
     return this.#ensembleId === NO_ID && this.#committed === NO_ZXID
@@ -119,14 +135,17 @@ export class OwnDisk {
   }
 
   /**
-   * Whether the disk is empty without being marked as new (`initialize`), so that it may have been
-   * replaced.
+   * Whether the disk is empty although no administrator has marked it as new (`initialize`). Such a
+   * disk may be the replacement for one that held data.
    */
   get isUnprovenEmpty(): boolean {
     return this.#isEmpty && !this.#isEmptyTrusted
   }
 
-  /** Whether a voter that cannot be reached yet may hold data that this disk has lost. */
+  /**
+   * Whether this disk may have lost data that another voter still holds, although that voter can't
+   * be reached yet.
+   */
   get mayHaveLostData(): boolean {
     return (this.#isEmpty || this.hasNoRecord) && !this.#hasHeardAll && !this.#isLossAccepted
   }
@@ -140,10 +159,10 @@ export class OwnDisk {
   }
 
   /**
-   * Whether this member has no vote, because its disk was lost or replaced, in whole or in part. A
+   * Whether this member may not vote, because its disk was lost or replaced, in whole or in part. A
    * quorum that includes this member could elect a leader without transactions that the former disk
-   * had acknowledged. The member counts again once it is synchronised, or once every other voter
-   * was heard, or after a recovery.
+   * had acknowledged. The member may vote again once a leader has synchronised it, once it has
+   * heard from every other voter, or after a recovery.
    */
   get isBlank(): boolean {
     if (this.#history.last === -1n) return true
@@ -151,7 +170,10 @@ export class OwnDisk {
     return this.#isIncomplete || this.isReplaced
   }
 
-  /** Whether this member has a vote only because it has heard every other voter. */
+  /**
+   * Whether this member has lost data, and may vote only because it has since heard from every
+   * other voter.
+   */
   get hasHeardAll(): boolean {
     return this.#hasHeardAll
   }
@@ -171,8 +193,8 @@ export class OwnDisk {
   }
 
   /**
-   * Whether the transaction log had a gap that no other member can fill. `lasts` are the last zxids
-   * of the other members.
+   * Whether transactions are missing from the middle of this member's log, and no other member's
+   * log reaches far enough to supply them. `lasts` are the last zxids of the other members.
    */
   hasHoleBeyond(lasts: readonly Zxid[]): boolean {
     const upTo = this.#holeUpTo
@@ -185,13 +207,14 @@ export class OwnDisk {
   }
 
   /**
-   * Builds the disk report. Transactions that the tree doesn't contain yet count as changes to
-   * znodes.
+   * Builds the disk report. Logged transactions that haven't been applied to the tree yet are
+   * assumed to change znodes.
    */
   report(tree: TreeFacts): Omit<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const { last, terms } = this.#history
-    // Some commits are known without a record. A standalone server commits whatever it logs, and a
-    // leader commits all earlier epochs before it proposes anything in its own.
+    // Some transactions are known to be committed even if no file says so. A standalone server
+    // commits whatever it logs, and a leader commits all earlier epochs before it proposes anything
+    // in its own.
     const proven = epochOf(last) === 0 ? last : (terms.at(-2)?.last ?? NO_ZXID)
     const committed = proven > this.#committed ? proven : this.#committed
     return {
@@ -252,14 +275,14 @@ export class OwnDisk {
   }
 
   /**
-   * Records that a recovery has accepted this disk's loss. That holds until a leader has
-   * synchronised this member.
+   * Records that an administrator, by running a recovery, has accepted that this disk has lost
+   * transactions. The record is cleared when a leader has synchronised this member.
    */
   acceptLoss(): void {
     this.#isLossAccepted = true
   }
 
-  /** Records that the promise for `epoch` is durable. */
+  /** Records that this member has accepted `epoch`, and that the file acceptedEpoch is durable. */
   accept(epoch: number): void {
     invariant(epoch > this.#acceptedEpoch, 'a member promises each epoch once', () => ({ epoch }))
     this.#acceptedEpoch = epoch
@@ -295,9 +318,9 @@ export class OwnDisk {
   }
 
   /**
-   * Suspends a recovery after Apache's members have continued without the chosen disk. With its
-   * high epoch, this member would win their next election and undo their writes. So it isn't a
-   * candidate until an administrator decides again.
+   * Suspends a recovery that chose this member's data, because Apache members have kept serving
+   * without that data. The recovery gave this member a high epoch, so it would win their next
+   * election and undo their writes. So it isn't a candidate until an administrator decides again.
    */
   suspendRecovery(): void {
     invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
@@ -305,8 +328,8 @@ export class OwnDisk {
   }
 
   /**
-   * Makes the ensemble id final, because an established leader has it. Returns whether it wasn't
-   * final before.
+   * Marks the ensemble id as final, because a leader with this id has a quorum. Returns true if the
+   * id wasn't final before.
    */
   confirmIdentity(): boolean {
     const former = this.#ensembleId
@@ -326,16 +349,16 @@ export class OwnDisk {
   }
 
   /**
-   * Requires a snapshot at the next synchronisation. A reason to set the data aside remains until
-   * the data is replaced.
+   * Requires a snapshot at the next synchronisation. Once any call has asked for the data to be set
+   * aside, that request stays until the data is replaced.
    */
   requireSnapshot({ isOnTrial, setAside }: Resync): void {
     this.#resync = { isOnTrial, setAside: this.#resync?.setAside ?? setAside }
   }
 
   /**
-   * Keeps the data as it is, because this member is leaving the leader whose snapshot it wanted to
-   * examine.
+   * Cancels the request to examine the leader's snapshot, because this member is leaving that
+   * leader. The local data stays as it is.
    */
   endTrial(): void {
     if (this.#resync?.isOnTrial === true) this.#resync = undefined

@@ -32,18 +32,19 @@ export interface RecoveryPlan {
   readonly membership: Membership
 }
 
-/** What the chosen member knew when it received the command. */
+/** What the member knew at the moment when it received `zk recover`. */
 export interface Situation {
   readonly heard: readonly DiskReport[]
   /** True if it was leading a quorum. */
   readonly isLeading: boolean
-  /** True if it had looked for a leader, and reached no member that has one. */
+  /** True if the member was looking for a leader, and couldn't reach any member that has one. */
   readonly isCutOff: boolean
 }
 
 /**
  * Whether sessions survive the recovery. They do only if the chosen member is the leader and keeps
- * all its voters. Any other member may lack the znode of a lock that a client believes it holds.
+ * all its voters. In any other case, the data may lack the znode of a lock that a client believes
+ * it holds, so the sessions must end.
  */
 export function keepsSessions(
   isLeading: boolean,
@@ -55,21 +56,21 @@ export function keepsSessions(
 
 /**
  * Whether a new leader of this history must end all sessions. The first transactions after a
- * recovery close the old sessions. As long as some of those transactions are missing, every session
- * is still an old one.
+ * recovery close the old sessions. If the history doesn't have all of those transactions yet, no
+ * new session can have been created, so all existing sessions must be ended.
  */
 export function mustEndSessions({ recovery, terms }: Lineage): boolean {
   if (recovery?.scope === undefined) return false
   const since = terms.filter(({ last }) => epochOf(last) > recovery.epoch)
-  // The terms do not reach back to the recovery any more.
+  // If even the oldest recorded epoch is after the recovery, the sessions were closed long ago.
   if (since.length === terms.length) return false
   return since.reduce((sum, { last }) => sum + counterOf(last), 0) < recovery.scope.closings
 }
 
 /**
- * Returns a token for the state that an administrator was shown. This member's disk must come first
- * in `disks`. The token changes with every recovery that the member hears of, but not with the
- * writes that it serves.
+ * Returns a token that identifies the current state, so that we can tell whether it has changed
+ * since an administrator saw it. This member's disk must come first in `disks`. The token changes
+ * with every recovery that the member hears of, but not with the writes that it serves.
  */
 export function stateToken(disks: Disks, isServing: boolean): string {
   const [own] = disks.values()
@@ -77,7 +78,10 @@ export function stateToken(disks: Disks, isServing: boolean): string {
   return [hex(own?.ensembleId ?? NO_ID), recovered, isServing ? 'serves' : own?.last].join('.')
 }
 
-/** The refusal for a recovery while the Apache members `ids` can serve without `me`. */
+/**
+ * Returns the message that refuses a recovery on `me`, because the Apache members `ids` can serve
+ * without it.
+ */
 export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
     `Apache ZooKeeper ignores a recovery, and would keep serving its own data on ${named(ids)}. ` +
@@ -111,8 +115,8 @@ export function planRecovery(
   const epochs = disks.map(({ acceptedEpoch }) => acceptedEpoch)
   const known = Math.max(...epochs.filter(epoch => isPlausibleEpoch(epoch, own.acceptedEpoch)))
   const epoch = unseenEpoch(known, wallMs)
-  // The time of the decision must not be before any write on the known disks, even if the leader
-  // that made the write had a clock that was ahead.
+  // Date the recovery no earlier than the newest write on any known disk. The current time may be
+  // too early, if that write was made by a leader whose clock was ahead.
   const timeMs = Math.max(
     Math.floor(wallMs),
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
@@ -124,8 +128,8 @@ export function planRecovery(
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
-  // Expect at least one session, because the end of the log may create a session that the database
-  // doesn't have yet.
+  // Count at least one session to close. The last transactions in the log may not have been applied
+  // yet, and one of them may create a session.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
   // A recovery through the file `recover` runs before any other member has been heard, and is meant

@@ -1,7 +1,7 @@
 /**
  * Finds members that serve under another leader (consensus.md "Two ensembles"). Members that have a
- * leader send no votes, so two ensembles would not meet by themselves. Each role creates its own
- * instance.
+ * leader send no votes, so two ensembles would not meet by themselves. So this class asks them at
+ * intervals. Each role creates its own instance.
  */
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -15,12 +15,15 @@ const FORGET_AFTER = 4 * ASK_EVERY
 const WARN_EVERY = 15 * ASK_EVERY
 
 /**
- * The vote with which we ask a member for its leader, because Apache only answers members that are
- * looking. It doesn't count in any election.
+ * A dummy vote with which we ask a member who its leader is. We have to pretend to be looking for a
+ * leader, because Apache answers no other members. The vote doesn't count in any election.
  */
 const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
 
-/** Whether the sender only asks for the leader. It has one itself, and names it next. */
+/**
+ * Whether the notification is the dummy vote `QUESTION`. Its sender isn't really looking for a
+ * leader, and names its own leader in its next notification.
+ */
 export function isQuestion({ leader, round }: Notification): boolean {
   return leader === QUESTION.leader && round === QUESTION.round
 }
@@ -30,7 +33,10 @@ interface Sighting {
   readonly leader: PeerId
   readonly firstAt: number
   readonly lastAt: number
-  /** True if it has done so for longer than a change of leader could explain. */
+  /**
+   * True if the member has named another leader for longer than a normal change of leader could
+   * explain.
+   */
   readonly isRival: boolean
 }
 
@@ -39,8 +45,8 @@ export class SplitWatch {
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
   /**
-   * Members that have looked for a leader since the last question. They don't have to be asked,
-   * because they send their own votes.
+   * The members that have sent an election vote since we last asked for leaders. We needn't ask
+   * them, because a member that is looking for a leader sends its votes anyway.
    */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
@@ -100,8 +106,9 @@ export class SplitWatch {
   }
 
   /**
-   * Asks other members for their leader, and returns the ids of those asked. They must be sent this
-   * member's real vote next. `learners` are the members that this member serves.
+   * Asks other members for their leader, and returns the ids of those asked. The question is a
+   * dummy vote, so the caller must send them this member's real vote afterwards. `learners` are the
+   * members that this member serves.
    */
   onHalfTick(learners: readonly PeerId[]): readonly PeerId[] {
     const { me, members } = this.#core
@@ -124,8 +131,9 @@ export class SplitWatch {
   }
 
   /**
-   * Whether an observer's vote belongs to this ensemble after all. An observer master tells its
-   * observers the epoch, but not the leader, which may have changed.
+   * Whether an observer that names another leader belongs to this ensemble after all. An observer
+   * master tells its observers the epoch but not the leader, so an observer may still name a former
+   * leader.
    */
   #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
     const { disk, isObserver, options } = this.#core
@@ -136,8 +144,8 @@ export class SplitWatch {
   }
 
   /**
-   * How long a member may name another leader before it counts as a rival. A member of this
-   * ensemble may name a former leader until its timeouts have passed.
+   * How long a member may name another leader before we conclude that it belongs to a second
+   * ensemble. A member of this ensemble may name a former leader until its timeouts have passed.
    */
   #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
     const { disk, options, otherVoters } = this.#core

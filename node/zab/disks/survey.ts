@@ -1,6 +1,6 @@
 /**
- * What this member knows about the disks of the others, and the question that it has for an
- * administrator. `verdict.ts` draws the conclusions.
+ * Holds what this member knows about the disks of the other members, and any question that an
+ * administrator has to decide. `verdict.ts` uses this knowledge to decide who may lead.
  */
 import { isAnyHost, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
@@ -24,7 +24,9 @@ export interface AdminQuestion {
 
 interface Refusal {
   readonly decision: Decision
-  /** The leader has another history, and not only a shorter one. */
+  /**
+   * True if the leader's history has diverged from this member's, rather than just being shorter.
+   */
   readonly isDifferent: boolean
 }
 
@@ -80,9 +82,9 @@ export class DiskSurvey {
 
   /**
    * Whether the sender is a member of another ensemble, which reaches us because of a wrong address
-   * in a configuration. One of our own members with a foreign disk doesn't count, because that is a
-   * conflict of histories. Version 0.1.0 sends no report, and ignores every member with another
-   * identity.
+   * in a configuration. The result is false for one of our own members that has a disk from another
+   * ensemble, because that case is handled as a conflict of histories. Version 0.1.0 sends no disk
+   * report, and ignores every member with another ensemble id.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
@@ -100,11 +102,15 @@ export class DiskSurvey {
     return this.#foreignMembers.has(id)
   }
 
-  /** Stores a member's report. Undefined means that an Apache member now has that id. */
+  /**
+   * Stores a member's disk report. If `report` is undefined, the member now runs Apache, and its
+   * earlier report is deleted.
+   */
   hear(from: PeerId, report: DiskReport | undefined): void {
     this.#foreignMembers.delete(from)
-    // Forget a refusal after a recovery. Refused candidates are recognised by the end of their log,
-    // which a recovery doesn't change.
+    // If the sender has been through a new recovery, stop refusing it as a leader. The refusal
+    // wouldn't end by itself: it lasts until the candidate's last zxid changes, and a recovery
+    // doesn't change that zxid.
     const known = this.#reports.get(from)?.recovery?.epoch ?? 0
     if ((report?.recovery?.epoch ?? 0) > known) this.#refusals.delete(from)
     if (report === undefined) this.#reports.delete(from)
@@ -119,7 +125,7 @@ export class DiskSurvey {
 
   /**
    * Whether a vote is for a leader that was refused and has not changed since. An established
-   * leader is recognised by its epoch, a candidate by the end of its log.
+   * leader has changed if it has a new epoch, and a candidate if it has a new last zxid.
    */
   hasRefused({ leader, peerEpoch, zxid }: Vote, isLeading: boolean): boolean {
     const refused = this.#refusals.get(Number(leader))?.decision
@@ -151,7 +157,10 @@ export class DiskSurvey {
     this.#isStarting = true
   }
 
-  /** Records that this member serves, which shows that its data is that of its ensemble. */
+  /**
+   * Records that this member has begun to serve clients, which proves that its data belongs to its
+   * ensemble.
+   */
   onServing(): void {
     this.#refusals.clear()
     this.#question = undefined
@@ -160,8 +169,9 @@ export class DiskSurvey {
 
   /**
    * Forgets the reports of the members that followed the leader, because their disks have changed
-   * since. A report is kept if it shows a recovery that replaces this member's disk, `own`.
-   * Otherwise a single voter would at once elect itself again.
+   * since. A report is kept if it shows a recovery that replaces this member's disk, `own`. Without
+   * that report, a member that is the only voter would at once elect itself again, with the data
+   * that the recovery has replaced.
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {
@@ -177,7 +187,10 @@ export class DiskSurvey {
     this.#sameDisks.add(id)
   }
 
-  /** Stops assuming that a member's disk is unchanged. Undefined applies to all members. */
+  /**
+   * Stops assuming that a member still has the disk that was last synchronised. If `id` is
+   * undefined, this applies to all members.
+   */
   doubtDisk(id: PeerId | undefined): void {
     if (id === undefined) this.#sameDisks.clear()
     else this.#sameDisks.delete(id)

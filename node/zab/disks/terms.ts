@@ -10,7 +10,10 @@ import { Reader } from '../../../lib/wire/reader.ts'
 import { checksumOf, headerOf } from '../../../lib/wire/records/txn-identity.ts'
 import type { Entry } from '../inputs.ts'
 
-/** The most terms that are kept, because every vote carries them. Older ones are forgotten. */
+/**
+ * The maximum number of terms that are kept. The limit is low because the terms are sent with every
+ * vote. Older terms are forgotten.
+ */
 const TERMS_MAX = 64
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
 const TIME_OFFSET = 20
@@ -78,7 +81,8 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
  */
 export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
   if (zxid <= 0n) return true
-  // Apache names the end of a history by the next epoch, with the counter 0.
+  // A zxid with the counter 0 isn't a transaction, so we can't look it up. Apache uses it for a
+  // history that ends just before that epoch.
   if (counterOf(zxid) === 0) return undefined
   const term = termOf(terms, zxid)
   if (term !== undefined) return zxid <= term.last && isSameTerm(term, termOf(source, zxid))
@@ -88,8 +92,9 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
 
 /**
  * Adapts this member's report for a recipient whose own report was `theirs`. Versions before 0.3.0
- * see a conflict if the checksums of a term differ. So a common term gets the recipient's own
- * checksum, and a term that the recipient has not reported gets none.
+ * see a conflict if the checksums of a term differ. To avoid a false conflict, a term that both
+ * members have is sent with the recipient's own checksum. A term that the recipient hasn't reported
+ * is sent without a checksum.
  */
 export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
   const terms = own.terms.map(term => {

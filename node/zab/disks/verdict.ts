@@ -4,8 +4,9 @@
  *
  * A candidate must hold every acknowledged change of a znode that any disk holds. Unless an
  * administrator intervenes, the best candidate of every quorum meets this rule, so the verdict
- * doesn't change the result of an election. After an intervention, it can happen that no disk meets
- * the rule. The members then wait for an administrator's decision.
+ * doesn't change the result of an election. After an intervention, such as replacing or restoring a
+ * disk, it can happen that no disk meets the rule. The members then wait for an administrator's
+ * decision.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
@@ -14,8 +15,8 @@ import { isForeign, NO_ID, proposedId } from './ensemble-id.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
 /**
- * The time that members may need to hear of a recovery. Until then, those that serve still accept
- * writes.
+ * The time that members may need to hear of a recovery. Members that are serving keep accepting
+ * writes until they hear of it.
  */
 const NOTICE_MS = 10_000
 
@@ -43,8 +44,8 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
     lacksAcknowledged(disk, other) ||
     lacksWriteOfQuorum(disk, other, disks, rules)
   const own = valid.find(([id]) => id === me)
-  // A quorum has continued without a member that stays out. That member's disk must not block the
-  // quorum's next election.
+  // Ignore the disk of a member that has refused to join a leader, if a quorum went on without it.
+  // That disk must not block the quorum's next election.
   const isLeftOut = (each: [PeerId, DiskReport]): boolean =>
     own !== undefined && each !== own && each[1].staysOut && lacks(each, own) && lacks(own, each)
   const claims = valid.filter(each => !isLeftOut(each))
@@ -77,9 +78,9 @@ export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
 }
 
 /**
- * Judges whether a recovery replaces a disk. The first rule that applies decides. A decision does
- * not cover what was written after it, because the members that were away have then served on their
- * own.
+ * Judges whether a recovery replaces a disk. The first rule that applies decides. A recovery
+ * doesn't replace writes that were made after the administrator's decision. Such writes mean that
+ * the unreachable members were still serving as a separate ensemble.
  */
 export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFinding {
   const { recovery } = chosen
@@ -87,8 +88,8 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'no newer recovery'
   }
   if (disk.znodes === 0) return 'disk has no znodes'
-  // Epochs can be ahead of the clock, so an older recovery may have the higher epoch. It must not
-  // undo a recovery that was decided later.
+  // Compare the times of the two recoveries, because an older recovery may have the higher epoch.
+  // It must not undo a recovery that was decided later.
   if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
 
   // The administrator assumed that this member was dead, but it has served writes that `zk recover`
@@ -138,7 +139,8 @@ export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
     isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
   if (isOtherEnsemble || lastWrite < committed) return lastWrite
   if (contains(terms, terms, committed) !== false) return committed
-  // The recorded commit belongs to a history that a snapshot has since replaced.
+  // The recorded commit belongs to a history that a snapshot has since replaced, so use the end of
+  // the last term before it instead.
   return terms.findLast(({ last }) => last < committed)?.last ?? NO_ZXID
 }
 
