@@ -159,8 +159,8 @@ export class MemberView implements AdminView {
   ruokFailure(): string | undefined {
     if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
     const kind = this.#ensemble?.describe().question?.kind
-    // Fail only for these two kinds of refusal. The other kinds can end by themselves when another
-    // pod restarts, and a failing probe on this pod would prevent that restart.
+    // Fail only for these two reasons to wait for a decision. The other reasons can go away when
+    // another pod restarts, and a failing probe on this pod would prevent that restart.
     if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
     return `This member waits for a decision (${kind}): see its log, or zk recover\n`
   }

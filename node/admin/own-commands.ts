@@ -30,8 +30,8 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
 /**
  * Implements `recover`, which declares this member's data to be the right history. With
  * `?voters=1,2`, all other members become observers. With `?token=`, the command runs only if the
- * token still matches the one that the command `disks` shows. That ensures that the disks haven't
- * changed since the administrator looked at them.
+ * token still matches the one that the command `disks` shows. So the command is refused if, for
+ * example, another recovery has happened since the administrator looked.
  */
 async function recover(view: AdminView, query: Query): Promise<Outcome> {
   const text = query.get('voters')

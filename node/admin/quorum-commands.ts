@@ -146,8 +146,9 @@ function disks(view: AdminView): DisksFields {
 }
 
 /**
- * Returns a token that identifies the current state of the disks (`stateToken`). `recover` uses it
- * to detect whether the state has changed since an administrator saw it.
+ * Returns the token with which `recover` detects that the situation has changed since an
+ * administrator saw it. The token changes with each recovery, but not with the writes that this
+ * member serves (`stateToken`).
  */
 export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')

@@ -50,8 +50,8 @@ function fipsMode(config: Config, findings: Findings): void {
 
 /**
  * Refuses TLS settings that lack a key store. Otherwise the member would start, but clients or
- * other members couldn't connect to it. A rolling restart would then break every member in the same
- * way.
+ * other members couldn't connect to it with TLS. A rolling restart would then break every member in
+ * the same way.
  */
 function keyStores(config: Config, findings: Findings): void {
   const { client, quorum, tls } = config

@@ -194,8 +194,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** Whether `drop` has been called. */
   isDropped = false
   /**
-   * The reason why the socket was lost. It is set only until the member has executed the requests
-   * that arrived before the loss.
+   * The reason why the socket was lost. It is set only if the connection was waiting in the
+   * `FairQueue` at the time. The connection then gets one last turn to execute requests that had
+   * already arrived, and is closed after that turn.
    */
   brokenBy: string | undefined = undefined
   readonly usage: Usage = new Usage()

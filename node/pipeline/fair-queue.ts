@@ -194,8 +194,9 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Adds the time since `begin` to the client's usage. Call this before the client's output is
-   * sent.
+   * Charges the client for the work since `begin`, or since its turn began. The charge is the
+   * elapsed time, limited by `CHARGED_MAX_MS_PER_BYTE`, plus `SYSTEM_CALLS_MS`. Call this before
+   * the client's output is sent.
    */
   end(hasWorked: boolean): void {
     const client = this.#running!

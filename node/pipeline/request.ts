@@ -114,8 +114,9 @@ interface DeferredAnswer {
 }
 
 /**
- * The estimated memory of a heavy request, which counts towards its connection's limit
- * (`Limits.weigh`).
+ * The weight of a heavy request, which counts towards its connection's limit (`Limits.weigh`). A
+ * write weighs its estimated memory. Another request weighs its size, but a read that may take long
+ * has a fixed minimum weight.
  */
 interface Weight {
   readonly connection: Connection

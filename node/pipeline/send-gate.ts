@@ -34,7 +34,7 @@ export class SendGate {
   readonly #waiting = new Set<Connection>()
   /**
    * The connections whose last ping arrived in time, before the member would have begun to withhold
-   * their output. The Java client's pings always do.
+   * their output. The Java client normally pings early enough for that.
    */
   readonly #punctual = new WeakSet<Connection>()
   /**
@@ -45,8 +45,8 @@ export class SendGate {
   /** The end of the member's lease. A standalone member needs none. */
   #endMs = Number.POSITIVE_INFINITY
   /**
-   * The time until which the member keeps serving sessions that need no lease, which are those
-   * without ephemeral znodes.
+   * The time until which the member keeps serving sessions that need no lease. Most sessions
+   * without ephemeral znodes need none (see `needsLease`).
    */
   #serviceEndMs = Number.POSITIVE_INFINITY
   /** True if this member is a learner, and its leader confirms sessions. */

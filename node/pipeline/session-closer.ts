@@ -13,8 +13,8 @@ import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 /** The limit of deletions in flight. A session with fewer znodes ends in one transaction. */
 export const CLOSED_AT_ONCE_MAX = 5000
 /**
- * Paths up to this length count as one deletion. A longer path counts as several, because each
- * deletion keeps several copies of its path in memory.
+ * A deletion counts once, and once more for each time that this length fits into its path. That is
+ * because each deletion keeps several copies of its path in memory.
  */
 const USUAL_PATH_BYTES = 256
 const POLL_MS = 1

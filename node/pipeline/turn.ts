@@ -38,8 +38,8 @@ export class TurnTime {
 }
 
 /**
- * One `Pipeline.turn` sends notifications and large replies to at most this many connections right
- * away. If the member is busy, any further connections wait in the `FairQueue`.
+ * One `Pipeline.turn` sends notifications and large replies to this many connections right away.
+ * Any further connections wait in the `FairQueue`, but only if the member is busy.
  */
 export const SENT_AT_ONCE = 16
 /**

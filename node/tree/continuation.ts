@@ -39,11 +39,11 @@ export class TreeComparison {
 
   /**
    * Transactions of `former` after `committed` may never have been committed. If `committed` is
-   * unknown, we check the znodes of `next` that were created up to the last zxid of `former`. Each
-   * of them must be the same in both trees, unless one of the last transactions of `former` may
-   * have deleted it. The root's child count proves nothing, because a single uncommitted create
-   * would change it. The result can be `behind` only with `isThorough`, which reads all of
-   * `former`.
+   * unknown, we check a sample of the znodes of `next` that were created up to the last zxid of
+   * `former`. Each of them must be the same in both trees, unless a transaction in the last epoch
+   * of `former` may have deleted it. The root's child count proves nothing, because a single
+   * uncommitted create would change it. The result can be `behind` only with `isThorough`, which
+   * reads all of `former`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former

@@ -39,8 +39,8 @@ export class DigestCheck {
    */
   #isFuzzy: boolean
   /**
-   * The leader's digest after the newest transaction. It is null if the leader sent no digest, or
-   * if the tree was already compared with it.
+   * The leader's digest after the newest transaction. It is null if the leader sent no digest in a
+   * version that we know, or if the tree was already compared with it.
    */
   #expected: TxnDigest | null = null
   #uncompared = 0

@@ -54,7 +54,8 @@ export class Quotas {
   }
 
   /**
-   * True if no subtree has a quota. Callers can then skip reporting their changes to this class.
+   * True if no subtree has a quota, and no subtree's size is cached. Callers can then skip
+   * reporting their changes to this class.
    */
   get isEmpty(): boolean {
     return this.#subjects.size === 0 && this.#sizes.size === 0

@@ -28,8 +28,8 @@ export class SharedBytes {
   }
 
   /**
-   * Whether the reference count is 1. The caller then holds the only reference, and may change the
-   * bytes.
+   * Whether the caller may change the bytes. It may if it holds the only reference, and no closing
+   * socket may still be reading them (see `abandon`).
    */
   get isExclusive(): boolean {
     return this.#users === 1 && !this.#isAbandoned

@@ -26,8 +26,9 @@ import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
 /**
- * The limit for the packets that queue up while a snapshot is being sent. It is higher than the
- * normal limit, because sending a snapshot can take a long time even if the learner reads fast.
+ * The limit for the packets that queue up while a snapshot is being sent. Sending a snapshot can
+ * take a long time even if the learner reads fast, so this is higher than `UNSENT_MAX_BYTES`. Both
+ * limits are capped at `backlogBytes`, so they are equal on a member with little memory.
  */
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */

@@ -12,8 +12,9 @@ import { socketBytesByPeer } from './socket-table.ts'
  */
 const NEAR: number = 7 / 8
 /**
- * After a collection, the next one runs only when the process has grown by this share of its size.
- * While the process is above the safe size, a collection also runs once AGAIN_MS has passed.
+ * After a collection, the next one waits until the process has grown by this share of its size.
+ * While the process is above the safe size, half of that growth is enough, and a collection also
+ * runs once AGAIN_MS has passed.
  */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000

@@ -7,9 +7,9 @@ import { Writer } from '../../../lib/wire/writer.ts'
 import { ByteStream } from '../../tree/streams.ts'
 
 /**
- * The limit for the bytes that are read ahead from one client. Reading ahead is meant to let a
- * client finish sending one request, and a client that sends this much without reading any replies
- * is doing more than that.
+ * The limit for the bytes that are read ahead from one client. The count starts again whenever the
+ * client reads some of its output. Reading ahead is meant to let a client finish sending one
+ * request, and a client that sends this much without reading any replies is doing more than that.
  */
 export const READ_AHEAD_MAX_BYTES: number = 64 << 20
 /** The size of a chunk, which is as much as one read from a socket returns. */

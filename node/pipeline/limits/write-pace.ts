@@ -51,8 +51,8 @@ export class WritePace {
   }
 
   /**
-   * Extends the current rate limit. Call this while the snapshot transfer to the voter is making
-   * progress.
+   * Extends the current rate limit. The member calls this whenever a transfer makes progress on any
+   * of its quorum links, not only on the link to the voter that is catching up.
    */
   renew(): void {
     this.set(this.bytesPerSecond)

@@ -31,9 +31,9 @@ const DELAYED_PART: number = 1 / 2
 const STOPPED_PART: number = 3 / 4
 /**
  * Two thresholds, as shares of the clients' memory. When connections and watches together reach the
- * first threshold, the clients that hold the most are refused further connections and watches.
- * Above the second, those clients are disconnected, so that the rest stays available for requests
- * and replies.
+ * first threshold, the clients that hold the most are refused further watches, and the addresses
+ * that hold the most are refused further sessions or connections. Above the second, the clients
+ * that hold the most are disconnected, so that the rest stays available for requests and replies.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
@@ -53,8 +53,8 @@ const CAUSE_PART: number = 1 / 4
  */
 const HYSTERESIS_PART: number = 1 / 8
 /**
- * The member measures all clients again once their memory use has grown by this share of the memory
- * available to clients.
+ * The member measures all clients again, at the latest, when their memory use has grown by this
+ * share of `clientBytes` or of the memory available for replies, whichever is smaller.
  */
 const CREDIT_PART: number = 1 / 8
 /** Watches may use this share of the clients' memory, however many connections there are. */
@@ -191,7 +191,7 @@ export function decide<Client extends MemoryUsage>(
   const isInTheWay = filledPart(0) > DELAYED_PART
   const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
   clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
-  // Never disconnect the last remaining client because of the total unread output. The output of a
+  // Of the clients that have unread output, always spare the one that ranks last. The output of a
   // single client is limited separately (`unread-replies.ts`).
   clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))

@@ -78,8 +78,9 @@ export class TreeLimit {
   }
 
   /**
-   * Lowers the tree's limit by the memory that small sessions need. Otherwise one client that fills
-   * the tree could leave no memory for those sessions.
+   * `bytes` is the memory that small sessions need. If that is more than the clients' share, this
+   * lowers the tree's limit to cover the difference, by at most `STEPS_MAX` steps. Otherwise one
+   * client that fills the tree could leave no memory for those sessions.
    */
   leaveToClients(bytes: number): void {
     const { clientBytes, dataBytes } = this.#budget.shares

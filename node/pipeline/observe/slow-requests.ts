@@ -30,8 +30,9 @@ export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
 
 const NO_TIME: Before = { queue: 0, execution: 0 }
 /**
- * The time that a request spent in a stage is recorded only if it reaches this share of the
- * threshold for slow requests.
+ * Two kinds of time are remembered only if they reach this share of the threshold for slow
+ * requests: a request's total time in the queue and in its checks, and the duration of a write to
+ * the transaction log.
  */
 const NOTABLE_PART: number = 1 / 10
 /**
