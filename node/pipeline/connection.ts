@@ -103,8 +103,8 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
   readonly config: Config
   /**
-   * Called when the connection may be able to continue. It is then served at once, or queued for a
-   * turn.
+   * Called when the connection may be able to continue. It is then served at once, or waits for its
+   * turn in the `FairQueue`.
    */
   wake(connection: Connection): void
   /** Restarts the timeout of the session. */
@@ -115,8 +115,8 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
 }
 
 /**
- * When this many bytes from a client are waiting for the connection's turn, the member stops
- * reading from its socket.
+ * When this many bytes from a client are waiting for the connection's turn in the `FairQueue`, the
+ * member stops reading from its socket.
  */
 export const QUEUED_MAX_BYTES: number = 32 << 10
 /** The memory overhead of one received chunk, in addition to its data. */
@@ -206,8 +206,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   #pauses = 0
   #isSocketPaused = false
   /**
-   * Received chunks that wait for the connection's turn. `#chunkBytes` is their memory. They come
-   * after the bytes in `#cutter`.
+   * Received chunks that wait for the connection's turn in the `FairQueue`. `#chunkBytes` is their
+   * memory. They come after the bytes in `#cutter`.
    */
   #chunks: Uint8Array[] | undefined = undefined
   #chunkBytes = 0
@@ -345,8 +345,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /**
    * Called when the client has closed its side. The connection ends once all frames that arrived
-   * before have been taken. On a busy member, closing waits for a turn, because thousands of
-   * clients may leave at the same time.
+   * before have been taken. On a busy member, closing waits for the connection's turn in the
+   * `FairQueue`, because thousands of clients may leave at the same time.
    */
   hangUp(): void {
     this.#isHungUp = true
@@ -389,8 +389,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Queues the connection for a later turn if the member is busy. Returns true if the connection
-   * now has to wait for that turn.
+   * Adds the connection to the `FairQueue` if the member is busy. Returns true if the connection
+   * now has to wait for its turn there.
    */
   yieldIfBusy(): boolean {
     if (!this.isQueued && this.isOpen && !this.#owner.queue.hasTime()) this.awaitTurn()
@@ -544,8 +544,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Tries again to send withheld output at the end of the turn, because the `SendGate` may have
-   * opened.
+   * Tries again to send withheld output at the end of the current `Pipeline.turn`, because the
+   * `SendGate` may have opened.
    */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()

@@ -145,8 +145,8 @@ export class IdleCloser {
     if (!this.#hasNothingPending(connection)) return false
     if (!this.#isReading) return true
     const { heardAtMs, stats, transport, unreadBytes } = connection
-    // The client isn't idle if part of a request has arrived, or if a request is waiting for its
-    // turn.
+    // The client isn't idle if part of a request has arrived, or if a request is waiting for the
+    // connection's turn in the `FairQueue`.
     if (unreadBytes + (transport.unreadBytes?.() ?? 0) > 0) return false
     return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }

@@ -4,7 +4,8 @@
  * Connections with work wait in one queue, and each gets a short turn. Half of the time goes to the
  * connection that has waited longest, so that no connection waits forever. The other half goes to
  * the one that has used the least time lately, so a client that asks for little hardly notices the
- * others.
+ * others. In this file, "turn" always means a connection's turn in this queue, and not
+ * `Pipeline.turn`.
  *
  * libuv accepts only one connection per port in each round of the event loop, and every step of a
  * handshake needs another round. So clients are served in slices, with breaks in which the member

@@ -1,6 +1,6 @@
 /**
  * Everything that a connection has to send, in order. Usually that is one buffer, which goes to the
- * socket at the end of the turn. Output that cannot leave yet waits in a queue:
+ * socket at the end of the current `Pipeline.turn`. Output that cannot leave yet waits in a queue:
  *
  *   buffer of this turn -> withheld by the gate -> waiting for room in the socket -> socket
  */
@@ -31,8 +31,8 @@ interface Sink {
 
 interface Receiver extends Holder {
   /**
-   * Returns true if the connection must wait for other clients. In its next turn, `sendQueued` or
-   * `endPostponement` is then called.
+   * Returns true if the connection must wait for other clients. In its next turn in the
+   * `FairQueue`, `sendQueued` or `endPostponement` is then called.
    */
   yieldIfBusy(): boolean
 }
@@ -84,7 +84,7 @@ export class Output<Client extends Receiver> {
   #abandonedBytes = 0
   /**
    * True if the buffer holds only notifications, and sending them was postponed until the
-   * connection's next turn.
+   * connection's next turn in the `FairQueue`.
    */
   #isPostponed = false
   #isClosed = false
@@ -95,7 +95,7 @@ export class Output<Client extends Receiver> {
     this.#sink = sink
   }
 
-  /** The size of this turn's output. */
+  /** The size of the output from the current `Pipeline.turn`. */
   get length(): number {
     return this.#buffer?.length ?? 0
   }
@@ -167,9 +167,9 @@ export class Output<Client extends Receiver> {
 
   /**
    * If the member is busy and the buffer holds only notifications, postpones sending them until the
-   * connection's next turn. Returns whether it did so. The order of the output doesn't change:
-   * later notifications are appended to the same buffer, and the next reply flushes the whole
-   * buffer.
+   * connection's next turn in the `FairQueue`. Returns whether it did so. The order of the output
+   * doesn't change: later notifications are appended to the same buffer, and the next reply flushes
+   * the whole buffer.
    */
   postponeIfBusy(): boolean {
     if (this.#queue !== undefined || this.#isClosed) return false
@@ -202,8 +202,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Sends large output right away instead of at the end of the turn. One turn may produce output
-   * for thousands of connections, and buffering all of it would take too much memory.
+   * Sends large output right away instead of at the end of the current `Pipeline.turn`. One such
+   * turn may produce output for thousands of connections, and buffering all of it would take too
+   * much memory.
    */
   flushIfLarge(): void {
     if (this.#buffer !== undefined && this.#owner.outputs.isLarge(this.#buffer)) this.flush()
@@ -232,7 +233,10 @@ export class Output<Client extends Receiver> {
     memory.charge(chargedBytes)
   }
 
-  /** Sends as much of the queue as the socket has room for, in turns with other clients. */
+  /**
+   * Sends as much of the queue as the socket has room for. If the `FairQueue` runs out of time
+   * first, the rest waits for the connection's next turn there.
+   */
   sendQueued(): void {
     const { memory } = this.#owner
     while (this.#passedBytes > 0) {

@@ -102,7 +102,8 @@ export interface Stages {
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
-   * Called at the end of a turn. Wakes those of `connections` that no longer need to be held back.
+   * Called at the end of a `Pipeline.turn`. Wakes those of `connections` that no longer need to be
+   * held back.
    */
   readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
@@ -133,7 +134,9 @@ interface LastRole {
 
 /**
  * The state that the stages of a request share. Everything between two I/O events is one turn:
- * `turn(work)` runs the work, then flushes the log and the connections once.
+ * `turn(work)` runs the work, then flushes the log and the connections once. A connection's turn in
+ * the `FairQueue` is something else: the time for which a busy member serves that one connection.
+ * Each of those runs inside a `Pipeline.turn`.
  */
 export class Pipeline implements ConnectionOwner {
   readonly config: Config
@@ -157,7 +160,7 @@ export class Pipeline implements ConnectionOwner {
    * sent yet.
    */
   #hasAsked = false
-  /** Connections that have work, and wait for their turn. */
+  /** Connections that have work, and wait for their turn to be served. */
   readonly queue: FairQueue<Connection>
   /** The limits that provide back-pressure. */
   readonly limits: Limits
@@ -199,7 +202,7 @@ export class Pipeline implements ConnectionOwner {
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
   readonly outputs: Outputs<Connection>
-  /** Called when a connection's output of this turn has left. */
+  /** Called when a connection's output from the current `Pipeline.turn` has left. */
   onFlushed: ((connection: Connection) => void) | undefined = undefined
 
   constructor(
@@ -334,7 +337,7 @@ export class Pipeline implements ConnectionOwner {
 
   /**
    * Called when the socket is gone. Requests that arrived before, such as a closeSession, are still
-   * executed in one last turn.
+   * executed in the connection's last turn in the `FairQueue`.
    */
   broke(connection: Connection, reason: string): void {
     if (!connection.isOpen) return
@@ -361,8 +364,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Ends a turn. Flushing output may release held-back connections, whose replies are then flushed
-   * as well.
+   * Ends a `Pipeline.turn`. Flushing output may release held-back connections, whose replies are
+   * then flushed as well.
    */
   #endTurn(): void {
     const { limits } = this

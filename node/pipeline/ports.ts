@@ -16,7 +16,7 @@ import type { EnsembleState } from './write-checks.ts'
 export interface Proposals {
   /** Takes a transaction, in the order of zxids; returns the size of its log entry in bytes. */
   propose(request: WriteRequest, config?: Membership): number
-  /** Starts writing, at the end of a turn. */
+  /** Starts writing, at the end of a `Pipeline.turn`. */
   flush(): void
 }
 
@@ -63,7 +63,7 @@ export interface PipelinePorts {
   readonly timers: Pick<Timers, 'after'>
   /**
    * The event loop whose time the clients share. Without it, requests count as taking no time, so
-   * no request has to wait for its turn.
+   * no connection has to wait for its turn in the `FairQueue`.
    */
   readonly loop?: EventLoop
   readonly random: Random

@@ -313,7 +313,7 @@ function defer(pipeline: Pipeline, connection: Connection): void {
   queue(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })
 }
 
-/** Serves a deferred request whose turn has come. */
+/** Serves a deferred request once the earlier requests of its connection have been answered. */
 export function serveDeferred(
   pipeline: Pipeline,
   connection: Connection,

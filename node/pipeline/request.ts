@@ -94,8 +94,8 @@ export interface OpenSyncOf {
 }
 
 /**
- * A request that waits behind an earlier write of its session. Its frame is kept until its turn
- * comes.
+ * A request that waits behind an earlier write of its session. Its frame is kept until the earlier
+ * requests have been answered.
  */
 interface DeferredRequest {
   readonly waits: 'turn'

@@ -58,8 +58,8 @@ export function serveRead(
     if (streamedBytes > 0) output.flush()
     else output.flushIfLarge()
   }
-  // Read the real clock instead of the turn's time, which stands still. The latency must include
-  // the wait for other reads in the same turn.
+  // Read the real clock instead of the time of the current `Pipeline.turn`, which stands still. The
+  // latency must include the wait for other reads in the same `Pipeline.turn`.
   const endedMs = clock.monotonicMs()
   const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)

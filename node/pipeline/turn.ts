@@ -3,15 +3,15 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from '../tree/give-back.ts'
 
 /**
- * The time of a turn. The clock is read once, and everything in the turn counts as happening at
- * that time.
+ * The time of a `Pipeline.turn`. The clock is read once, and everything in that turn counts as
+ * happening at that time.
  */
 export class TurnTime {
   /** The monotonic time. */
   nowMs: number
   isInTurn = false
   readonly #clock: Clock
-  /** The wall-clock time, or -1 between turns and until its first use in a turn. */
+  /** The wall-clock time, or -1 if it hasn't been read in the current `Pipeline.turn`. */
   #wallMs = -1
 
   constructor(clock: Clock) {
@@ -64,8 +64,8 @@ export function takenBytes({ bytes, length }: Writer): number {
 }
 
 /**
- * The output of a turn. A connection borrows a buffer while it has something to send, and is
- * flushed when the turn ends.
+ * The output of a `Pipeline.turn`. A connection borrows a buffer while it has something to send,
+ * and is flushed when that turn ends.
  */
 export class Outputs<Connection> {
   #toFlush: Connection[] = []
@@ -76,18 +76,24 @@ export class Outputs<Connection> {
   readonly #pieces: (Writer | undefined)[] = []
   readonly #bufferBytes: number
 
-  /** `bufferBytes` is roughly how much output may wait for the end of a turn. */
+  /** `bufferBytes` is roughly how much output may wait for the end of a `Pipeline.turn`. */
   constructor(bufferBytes: number) {
     this.#bufferBytes = bufferBytes
   }
 
-  /** Whether a connection with this much output should send it before the turn ends. */
+  /**
+   * Whether a connection with this much output should send it before the current `Pipeline.turn`
+   * ends.
+   */
   isLarge({ bytes, length }: Writer): boolean {
     if (length > REUSED_MAX_BYTES / 2 || bytes.length > REUSED_MAX_BYTES) return true
     return length > 2 * FIRST_BYTES && length * this.#borrowers > this.#bufferBytes / 2
   }
 
-  /** Whether this turn has made output for so many connections that further ones should wait. */
+  /**
+   * Whether the current `Pipeline.turn` has made output for so many connections that further ones
+   * should wait.
+   */
   get isCrowded(): boolean {
     return this.#toFlush.length > SENT_AT_ONCE
   }

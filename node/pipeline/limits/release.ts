@@ -1,4 +1,7 @@
-/** Continues the work of connections that had to wait: for their turn, or for `Limits`. */
+/**
+ * Continues the work of connections that had to wait: for their turn in the `FairQueue`, or for
+ * `Limits`.
+ */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
@@ -41,7 +44,8 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
 }
 
 /**
- * Called at the end of a turn. Wakes those of `connections` that no longer need to be held back.
+ * Called at the end of a `Pipeline.turn`. Wakes those of `connections` that no longer need to be
+ * held back.
  */
 export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
@@ -55,8 +59,8 @@ function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
 }
 
 /**
- * Executes the throttled requests in order. If the turn's time runs out, the next request continues
- * in its connection's own turn.
+ * Executes the throttled requests in order. If the `FairQueue` has no time left, the next request
+ * waits until its connection gets a turn in that queue.
  */
 function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline

@@ -52,8 +52,8 @@ export class SessionLimits {
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
   /**
-   * `onClosed` is called when a connection was closed between two turns, which may let others
-   * continue.
+   * `onClosed` is called when a connection was closed outside any `Pipeline.turn`, which may let
+   * others continue.
    */
   constructor(
     keys: Config['limits']['perSession'],

@@ -256,7 +256,7 @@ export class MemoryBudget {
     this.#owner.onReview()
   }
 
-  /** Ends the connections that were dropped in this turn. */
+  /** Ends the connections that were dropped in the current `Pipeline.turn`. */
   endDropped(): void {
     if (this.#dropped.length === 0) return
     const dropped = this.#dropped

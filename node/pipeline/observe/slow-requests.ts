@@ -13,7 +13,7 @@ type Role = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
 /**
  * The time that a request spent in the queue and in its checks, before it began to wait for the
- * ensemble or for its turn.
+ * ensemble or for the earlier requests of its connection.
  */
 interface Before {
   readonly queue: number
@@ -109,8 +109,8 @@ export class SlowRequests {
   }
 
   /**
-   * Logs a write if it was slow. `committedMs` is the time from the turn that accepted the write to
-   * the turn that sends its reply.
+   * Logs a write if it was slow. `committedMs` is the time from the `Pipeline.turn` that accepted
+   * the write to the one that sends its reply.
    */
   written(
     connection: Connection,
