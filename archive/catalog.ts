@@ -132,9 +132,10 @@ interface Growing extends Window {
 type Found = ReadonlyMap<Named, Listed>
 
 /**
- * Returns the latest point in time that can be restored with an object. For a full copy or a mark
- * (the record of an idle period), the result is never later than its upload time. A later time in
- * its name can only come from a wrong clock.
+ * Returns the latest point in time that can be restored with an object, which is normally the time
+ * in its name. A full copy or a mark (the record of an idle period) can't cover anything after its
+ * upload. So if its name is more than CLOCK_SKEW_MS later than its upload time, a clock was wrong,
+ * and the upload time is returned.
  */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0

@@ -37,10 +37,10 @@ type Since = (timeline: Timeline) => number
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * Returns the longest retention that any archiver has promised for this timeline. Promises count if
- * they come from the timeline's own history, or from a later history that succeeds it, except for
- * the history `own`. Each history's promise is read from its last timeline, because changes of the
- * retention are recorded only there.
+ * Returns the longest retention that was promised for this timeline. The promise of the timeline's
+ * own history always counts. So does that of each history which succeeds it, unless that history is
+ * `own`. Each history's promise is read from its last timeline, because changes of the retention
+ * are recorded only there.
  */
 export function promisedMs(
   { timelines }: Catalog,

@@ -80,8 +80,8 @@ export class Connection {
   /**
    * Returns the time at which the client gives up on this server and tries another. The wait starts
    * at the moment when the last answered request was sent, because the server measures the session
-   * timeout from the last request that it received. Notifications and late answers don't extend the
-   * wait, since they don't prove that new requests still reach the server.
+   * timeout from the last request that it received. The time at which an answer or a notification
+   * arrives doesn't count, since it doesn't prove that new requests still reach the server.
    */
   giveUpAtMs(timeoutMs: number): number {
     return this.#reachedMs + (timeoutMs * 2) / 3

@@ -51,9 +51,8 @@ export class ServerWatches {
 
   /**
    * Returns the types of watches that can be removed from the server without affecting the kinds in
-   * `used`, which the client still needs. This takes care, because servers before 3.9 can remove
-   * only the types `children`, `data` and `any`, and removing any of these also removes persistent
-   * watches.
+   * `used`, which the client still needs. Servers before 3.9 can remove only the types `children`,
+   * `data` and `any`, and removing any of these also removes persistent watches.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']

@@ -75,9 +75,9 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /**
- * The longest time that this archiver waits to see whether another archiver is still writing. An
- * archiver with a long upload interval must be silent for longer than this to count as stopped. In
- * that case, its last write must be old enough to make up the difference.
+ * Another archiver counts as stopped after about three of its upload intervals without a write. If
+ * that is longer than this time, the silence since its last write counts too. This archiver then
+ * waits only for the remainder, but at least this long.
  */
 const WATCHED_MAX_MS = 20_000
 /**

@@ -312,8 +312,9 @@ function* ofSecurity(
         : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
-  // The presence of a JAAS file doesn't prove that clients use SASL, because the file may configure
-  // SASL for clients, between members, or both.
+  // A JAAS file may configure SASL for clients, between members, or both. So if the old members
+  // have one and don't reveal all their settings, we can't be sure, and assume that they use SASL
+  // with each other.
   const hasJaas = keys.has('java.security.auth.login.config')
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true

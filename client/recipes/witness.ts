@@ -75,8 +75,7 @@ export class WriteWitness {
 
   /**
    * Runs `work` after all earlier work has ended, so that writes keep the order of the calls. The
-   * signal aborts the work only while it is certain that no write has been applied, so an aborted
-   * call has changed nothing.
+   * signal aborts the work only while it is certain that the caller's write hasn't been applied.
    */
   async inTurn<T>(
     work: (write: WitnessedWrite) => Promise<T>,

@@ -5,8 +5,8 @@ export const ADLER_START = 1
 
 const BASE = 65_521
 /**
- * How many bytes are summed before the modulo is taken. Over this many bytes, both sums stay below
- * 2^30, so they can't overflow.
+ * How many bytes are summed before the modulo is taken. For up to this many bytes, both sums stay
+ * below 2^30, so they can't overflow.
  */
 const RUN_BYTES = 2048
 const STEP_BYTES = 16

@@ -76,8 +76,8 @@ export function hex(value: bigint): string {
 }
 
 /**
- * The most by which an epoch can plausibly exceed the last known one. Failed elections raise the
- * epoch too, but never this many in a row.
+ * The most by which a plausible epoch may exceed both the last known epoch and CLOCK_EPOCH_MAX.
+ * Failed elections raise the epoch too, but never this many in a row.
  */
 const EPOCH_LEAP_MAX: number = 1 << 20
 

@@ -36,8 +36,9 @@ export interface Controller extends StatusWriter {
   readonly settings: OperatorSettings
   readonly log: Log
   /**
-   * When the operator last applied all objects of each cluster. This is lost when the operator
-   * restarts, so it then applies them once more.
+   * When `refresh` last applied all objects of each cluster. After the operator has started, a
+   * cluster's entry begins with the time of the first call, so its first refresh comes REFRESH_MS
+   * later.
    */
   readonly refreshed: Map<string, number>
   /** Called when a cluster no longer exists and no worker handles it. */
@@ -271,9 +272,9 @@ async function tryToAct(
 }
 
 /**
- * Periodically applies all objects again, to undo edits of fields that the operator owns. No other
- * code would notice such edits. Applying is cheap, because the API server writes nothing if nothing
- * has changed.
+ * Periodically applies all objects again, to undo edits of fields that the operator owns. The
+ * planner detects such edits only for the kinds in COUNTED_KINDS. Applying is harmless, because the
+ * API server writes nothing if nothing has changed.
  *
  * This also runs while the operator is waiting for a member, because an edited template may be the
  * reason why the member doesn't start. If Kubernetes now refuses an object that it once accepted,

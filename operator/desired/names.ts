@@ -12,7 +12,8 @@ export const FIELD_MANAGER = 'zkcluster-operator'
 
 /**
  * The name of a second field manager for server-side apply. When the operator stops setting a
- * field, this manager takes the field over, so that its value stays until another client writes it.
+ * pool's `replicas`, this manager takes that field over, so that its value stays until another
+ * client writes it.
  */
 export const KEEPING_MANAGER = 'zkcluster-operator-kept'
 

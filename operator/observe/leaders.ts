@@ -39,8 +39,9 @@ export function judgeLeaders(
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
   const committed = chosen.length === 1 ? chosen[0]?.config : undefined
-  // Two leaders count as a split only if their quorums don't overlap. If they do overlap, one of
-  // the leaders can't commit anything, and we are merely seeing a change of leader.
+  // A stray leader always counts as a split. Other leaders count only if their quorums don't
+  // overlap. If they do overlap, one of the leaders can't commit anything, and we are merely seeing
+  // a change of leader.
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )

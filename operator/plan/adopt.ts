@@ -123,9 +123,9 @@ function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string |
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /**
- * Reports that there are more claims to adopt than the spec has voters. Adopting the wrong set of
- * disks is dangerous: with too few disks, or with the stale disk of a former server, the members
- * could form a quorum that lacks some writes.
+ * Reports a claim whose ordinal is too high for the number of voters in the spec. Adopting the
+ * wrong set of disks is dangerous: with too few disks, or with the stale disk of a former server,
+ * the members could form a quorum that lacks some writes.
  */
 function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec

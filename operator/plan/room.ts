@@ -34,8 +34,8 @@ import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world
  */
 const STEP_MS = 15_000
 /**
- * The longer pause before the next attempt to free room for a voter. It applies if a pod is slow to
- * stop, or if no other pod is left to stop.
+ * The operator waits this long instead of STEP_MS if a pod is slow to stop. If no pod is left to
+ * stop, it also waits this long before it gives up the attempt to make room.
  */
 const PATIENCE_MS = 60_000
 /**

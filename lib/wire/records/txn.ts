@@ -152,8 +152,9 @@ function readSingle(type: number, reader: Reader): SingleTxn {
     case OpCode.createSession:
       return { type, timeoutMs: reader.int() }
     case OpCode.closeSession:
-      // With closeSessionTxn.enabled=false, the transaction has no list of paths. In that case
-      // either nothing is left to read, or only the 12-byte digest.
+      // The transaction may have no list of paths, for example with closeSessionTxn.enabled=false
+      // or if the list was too long. Then either nothing is left to read, or only the 12-byte
+      // digest.
       return {
         type,
         paths: reader.remaining === 0 || reader.remaining === 12 ? null : paths(reader),
