@@ -45,7 +45,7 @@ export interface DelayNetwork {
   takeMovedBytes(): number
 }
 
-/** This member's role in the ensemble, and its current view of the leader and the voters. */
+/** This member's current view of the leader and the voters. */
 export interface Place {
   readonly voters: readonly PeerId[]
   /** The leader's id. Undefined unless this member serves. */

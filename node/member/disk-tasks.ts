@@ -88,7 +88,8 @@ export interface Ack {
 const APPEND_SLICE_COUNT = 2000
 /**
  * A tree smaller than this stays in memory while a snapshot is being received. Freeing it isn't
- * worth the risk of having to reload it from disk if the transfer fails.
+ * worth the risk of having to reload it from disk if the transfer fails. If `bufferBytes` is
+ * smaller than this, it is the limit instead.
  */
 const SMALL_TREE_BYTES: number = 8 << 20
 
@@ -187,9 +188,9 @@ export class DiskTasks {
   }
 
   /**
-   * Starts writing the appended entries. It is called at the end of each turn of the event loop. If
-   * all of them are committed already, the write can be delayed. Other members have made them
-   * durable, so no client waits for this member's write.
+   * Starts writing the appended entries. It is called at the end of each `Pipeline.turn`. If all of
+   * them are committed already, the write can be delayed. Other members have made them durable, so
+   * no client waits for this member's write.
    */
   flush(): void {
     const isCommitted = this.#lastAppended <= this.#database.lastZxid

@@ -47,7 +47,7 @@ export class EffectRunner {
   readonly #options: EffectOptions
   readonly #events: EffectEvents
   readonly #alarms = new Map<AlarmName, Alarm>()
-  /** Whether a transaction was committed in the current turn of the event loop. */
+  /** Whether a transaction was committed in the current `Pipeline.turn`. */
   #hasCommitted = false
   #configWritten: Promise<void> = Promise.resolve()
   #isExact = true
@@ -72,10 +72,10 @@ export class EffectRunner {
   }
 
   /**
-   * Sends the packets that this turn of the event loop has produced. Proposals are sent before the
-   * leader writes its own log, so that all disks work at the same time. Commits are sent before the
-   * replies to clients. So if a client gets its reply and then reads from another member, it
-   * usually sees its write there.
+   * Sends the packets that the current `Pipeline.turn`, the work for one I/O event, has produced.
+   * Proposals are sent before the leader writes its own log, so that all disks work at the same
+   * time. Commits are sent before the replies to clients. So if a client gets its reply and then
+   * reads from another member, it usually sees its write there.
    */
   flush(): void {
     this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)

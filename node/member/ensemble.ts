@@ -49,8 +49,8 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
   /**
-   * Called when this member is slow. It disconnects `percentage` percent of the clients, so that
-   * they reconnect to other members.
+   * Called when this member is slow. It disconnects `percentage` percent of the clients that may be
+   * moved, so that they reconnect to other members.
    */
   readonly moveClients: (percentage: number) => void
   /** Called when it is this member's turn to write the snapshot that it has asked for. */

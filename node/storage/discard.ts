@@ -51,10 +51,9 @@ async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void
 
 /**
  * Replaces the database on disk with one that was received from the leader. The order of the steps
- * matters, because after a crash, the member must never replay the leader's newer log records onto
- * one of its own old snapshots. First the records that the leader does not have are removed. Then
- * the new snapshot is written, and finally all older files are removed. The log writer must be
- * closed before this call.
+ * matters, because a crash must never leave a snapshot followed by log records that don't continue
+ * it. First the records after the new snapshot's zxid are removed. Then the new snapshot is
+ * written, and finally all older files are removed. The log writer must be closed before this call.
  */
 export async function installDatabase(
   options: RecoveryOptions,

@@ -126,7 +126,8 @@ export class DiskRecords {
 
   /**
    * Logs a failure to write one of the record files, but only the first time. The member continues,
-   * because an outdated record is harmless.
+   * because the records are allowed to lag behind. An outdated `lastCommitted` can't reveal the
+   * loss of later transactions, though.
    */
   readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return

@@ -97,7 +97,8 @@ export interface Disk {
 
 /**
  * The interface to gzip. It is injected because code outside the `io` folders may not import
- * Node.js modules. A stream is compressed as a single gzip block (a "member" in the gzip format).
+ * Node.js modules. A stream is compressed as a single gzip "member", with one header and one
+ * trailer.
  */
 export interface Compression {
   gzip(into: ByteSink): ByteSink

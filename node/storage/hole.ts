@@ -1,6 +1,6 @@
 /**
  * The file `hole` records that transactions are missing from the middle of the log. It holds the
- * zxid of a transaction after the missing ones. Such a hole always means that acknowledged data was
+ * zxid of a transaction after the missing ones. Such a hole means that transactions were certainly
  * lost, unlike a partly written last record, which may never have been acknowledged. So the member
  * votes only for a leader whose history reaches that zxid. The file has an effect only while the
  * file `incomplete` exists (`disk-records.ts`).

@@ -67,8 +67,8 @@ export class LastLogged {
   }
 
   /**
-   * Writes the file. A failure doesn't stop the server, because an outdated value in this file is
-   * harmless.
+   * Writes the file. A failure doesn't stop the server, because the file is allowed to lag behind.
+   * An outdated value can't reveal the loss of later transactions, though.
    */
   #write(sync: boolean): Promise<void> {
     const { disk, dirs, log } = this.#options

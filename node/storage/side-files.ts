@@ -32,8 +32,8 @@ export const LOCAL_FILES = {
   /** Replaced atomically at a start, if the log has moved. */
   logLocation: 'logLocation',
   /**
-   * Replaced by a rename. The directory isn't synced afterwards, because the file is only a hint
-   * and losing an update is harmless.
+   * Replaced by a rename. The directory isn't synced afterwards, because the file is only a hint. A
+   * power loss may undo the latest update.
    */
   treeLimits: 'treeLimits',
 } as const

@@ -4,8 +4,8 @@ import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
 /**
- * A member counts as unreachable once it has left this many of our votes unanswered. A member that
- * has a leader would have answered every one of them.
+ * A member's `Contact` is forgotten once it has left this many of our votes unanswered. A member
+ * that has a leader would have answered every one of them.
  */
 const UNANSWERED_MAX = 3
 /** The most members that are tracked, which is more than any ensemble has. */

@@ -202,8 +202,8 @@ export class Core {
   }
 
   /**
-   * Called when this member has been synchronised by a leader that has a quorum. It forgets which
-   * leaders have failed earlier.
+   * Called when this member has a leader with a quorum, which may be this member itself. It forgets
+   * which leaders have failed earlier.
    */
   onServed(epoch: number): void {
     this.quorumWait.reset()

@@ -113,8 +113,8 @@ export class DeliveredEntries {
     this.#count--
     this.#sizeBytes -= newest.bytes.length + SLOT_BYTES
     this.#end = this.#offsets[slot]!
-    // Keep the chunk in which the first removed entry begins, even if it is now empty, because the
-    // next entry is written there.
+    // Keep the chunk in which the removed entry begins, even if it is now empty, because the next
+    // entry is written there.
     this.#chunks.length = this.#chunkOf[slot]! - this.#firstChunk + 1
     if (this.#count === 0) this.clear()
     return newest

@@ -53,8 +53,9 @@ export class Delivery {
   }
 
   /**
-   * Returns the configuration that came with NEWLEADER, if it should be put into force now. Returns
-   * undefined if its reconfig isn't committed yet, or if a newer reconfig has just been delivered.
+   * Returns the configuration to put into force, or undefined if there is none. It is the newer of
+   * two: that of the last reconfig in the backlog, and `named`, which came with NEWLEADER. `named`
+   * is ignored if its reconfig isn't committed yet.
    */
   configInForce(named: Membership | undefined): Membership | undefined {
     const isOpen = named !== undefined && isOpenReconfig(named, this.#core.history.delivered)

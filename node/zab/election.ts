@@ -133,8 +133,7 @@ export class Election {
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
-    // Check the votes again. Every reachable voter has answered by now, so we can stop waiting for
-    // the others.
+    // Check the votes again, because the reachable voters have had time to answer by now.
     this.#evaluate()
     if (this.#decided !== undefined) return
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
@@ -333,8 +332,8 @@ export class Election {
   }
 
   /**
-   * Votes for the candidate with the best history. Called when this member, which has lost data, is
-   * allowed to vote again.
+   * Checks whether this member, which has lost data, may vote again. If so, it votes for the
+   * candidate with the best history.
    */
   #helpTheBest(): void {
     const { voting } = this.#core
@@ -449,8 +448,8 @@ export class Election {
   }
 
   /**
-   * Sends this member's vote to all voters. In the first election after the process starts,
-   * observers get it too, because their answers show what their disks hold.
+   * Sends this member's vote to all voters. From a start or a recovery until this member first
+   * serves, observers may get it too, because their answers show what their disks hold.
    */
   #notifyAll(): void {
     const { me, members } = this.#core

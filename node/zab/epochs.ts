@@ -36,9 +36,10 @@ export class EpochProposal {
   }
 
   /**
-   * Records the epoch that a learner accepted last. The new epoch will be higher than that of every
-   * learner, including observers. It is fixed once a quorum of voters has reported, in both the
-   * current and any proposed configuration. Returns true if this call has fixed the epoch.
+   * Records the epoch that a learner accepted last. The new epoch will be higher than every epoch
+   * that is reported before it is fixed, even by an observer. It is fixed once a quorum of voters
+   * has reported, in both the current and any proposed configuration. Returns true if this call has
+   * fixed the epoch.
    */
   offer(id: PeerId, acceptedEpoch: number, rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false

@@ -153,8 +153,9 @@ export type Input =
    */
   | { readonly on: 'vote'; readonly from: PeerId; readonly notification: Notification }
   /**
-   * The election connection to a member broke, or was restored. Consensus uses this only to stop
-   * waiting sooner, so correctness doesn't depend on it.
+   * The election connection to a member broke, or was restored. After `peerDown`, consensus stops
+   * waiting for that member sooner. After `peerUp`, it sends the member its current vote, and no
+   * longer assumes that the member has the same disk as before.
    */
   | { readonly on: 'peerDown'; readonly peer: PeerId }
   | { readonly on: 'peerUp'; readonly peer: PeerId }

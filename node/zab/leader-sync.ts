@@ -103,8 +103,9 @@ export class LearnerSync {
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
-      // Sending a snapshot destroys no data. If the learner has transactions that this leader
-      // lacks, it saves a copy of its data before it installs the snapshot.
+      // The common point lets a zkcluster learner see whether it has transactions that this leader
+      // lacks. The learner decides whether to save a copy of its data, or to refuse the snapshot
+      // (`DiskAdmission`).
       this.#sendSnapshot(handle, common)
       return
     }

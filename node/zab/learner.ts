@@ -46,9 +46,9 @@ import { SyncBuffer } from './sync-buffer.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /**
- * The time that one message may take on a connection that is already open. Opening a connection has
- * its own limit. If a leader's messages take longer than this, the learner gives up, and finds that
- * leader again in the next election.
+ * The time that `expectSignOfLife` allows for one message on a connection that is already open. It
+ * applies only while the learner is connecting to a leader that isn't known to be up. If that
+ * leader is merely slow, the learner finds it again in the next election.
  */
 const ONE_WAY_MS = 500
 

@@ -52,7 +52,7 @@ interface ElectionContext {
   /** True if a quorum follows a leader that has this member's id. */
   readonly isLed: boolean
   /**
-   * True shortly after this member has started, when other members that were started with it may
+   * True in the first seconds of an election. Members that were started together with this one may
    * not be up yet.
    */
   readonly isEarly: boolean
@@ -89,8 +89,8 @@ export function questionOf(
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
   const away = core.members.voters.filter(id => !isThere(statuses, id))
-  // A member that already has a leader isn't a candidate in this election. Its ensemble works, and
-  // this member just can't reach it.
+  // A member that already has a leader isn't a candidate, but it counts here too. Its data is still
+  // in use, and this member just hasn't been able to join that leader.
   const stands = (id: PeerId): boolean =>
     ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>

@@ -1,7 +1,7 @@
 /**
  * What this member knows about its own disk apart from the log: epochs, identity, the last commit,
- * and whether the data can be trusted. Every method that changes this state asserts its
- * preconditions.
+ * and whether the data can be trusted. This state changes only through methods, and those that have
+ * preconditions assert them.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
@@ -350,7 +350,8 @@ export class OwnDisk {
 
   /**
    * Requires a snapshot at the next synchronisation. Once any call has asked for the data to be set
-   * aside, that request stays until the data is replaced.
+   * aside, later calls keep that request. It ends when the data is replaced, or when `endTrial`
+   * cancels the snapshot.
    */
   requireSnapshot({ isOnTrial, setAside }: Resync): void {
     this.#resync = { isOnTrial, setAside: this.#resync?.setAside ?? setAside }
