@@ -36,8 +36,7 @@ export type ZnodeCopyState =
 export interface SequenceCounter {
   wanted: number
   /**
-   * The value that the sequence counter will have after the copy has created the missing children,
-   * if it isn't raised further.
+   * The value that the sequence counter will reach merely by creating the missing children.
    */
   reached: number
   /**

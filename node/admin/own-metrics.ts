@@ -6,8 +6,8 @@ import type { AdminView } from './view.ts'
 
 /**
  * Our gauges in a Prometheus scrape, for alerts and the Grafana dashboard. Prometheus values are
- * doubles, so the large zxids after a recovery from a lost quorum are rounded to a multiple of 16
- * or more.
+ * doubles. A recovery from a lost quorum can raise the zxids above 2^53, and the gauges then show
+ * them rounded.
  */
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'The zxid of the last applied transaction, as epoch * 2^32 + counter.',

@@ -30,7 +30,7 @@ export function mayAccess(
   return false
 }
 
-/** Whether an entry gives one of `ids` one of the permissions `perm`. */
+/** Whether the ACL entry grants any permission in `perm` to a client with these identities. */
 function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]): boolean {
   if ((entry.perms & perm) === 0) return false
   const { scheme: name, id: aclId } = entry.id

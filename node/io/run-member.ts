@@ -243,8 +243,8 @@ function makeLog(): LineLog {
 }
 
 /**
- * Returns what the AdminServer's page /pod reports. In a pod some settings are reloaded, and that
- * page shows which are in force.
+ * Returns what the AdminServer's page /pod reports. A member in a pod reloads some settings
+ * while it runs, and that page shows the values that are in force.
  */
 function podFacts(
   { pod, config }: MemberSettings,

@@ -90,9 +90,9 @@ function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipelin
 }
 
 /**
- * Takes on an established role, with the current database. Suspended clients stay connected if
- * their session is known, their watches are on this tree, and the outcome of their requests is
- * known.
+ * Takes on an established role, with the current database. A client that waited during the
+ * election stays connected if its session still exists, the tree that has its watches wasn't
+ * replaced, and this member knows the outcome of all its requests.
  */
 export function assume(pipeline: Pipeline, role: RoleName, established?: EstablishedEpoch): void {
   const { connections, lastRole, ports } = pipeline

@@ -44,7 +44,7 @@ export interface Desired {
   /** The archiver's objects, which also wait until the ensemble exists. */
   readonly archiver: readonly Manifest[]
   readonly restore: DesiredRestore | undefined
-  /** The optional objects that the current spec doesn't ask for, but an earlier spec may have. */
+  /** Optional objects that the spec doesn't ask for. They may still exist from an earlier spec. */
   readonly unwanted: readonly Omit<ObjectKey, 'namespace'>[]
   readonly voterSet: (replicas: number, sizes?: ReadonlyMap<string, string>) => Manifest
   /** Builds the Service of a single member. Undefined if the spec asks for none. */

@@ -15,8 +15,8 @@ import { missingSecret } from './tls-secrets.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
 /**
- * A stage of the switch as a number, where 0 is plaintext. Members at adjacent stages can connect
- * to each other.
+ * How far a member has got on the way from plaintext (0) to TLS. Members at adjacent stages can
+ * connect to each other.
  */
 export type Rank = number
 

@@ -8,8 +8,8 @@ import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { Tally } from './tally.ts'
 
 /**
- * The number of slots. Znodes of the first two levels may use twice this number, so that one deep
- * subtree can't take all slots and hide the others.
+ * How many paths are counted separately. For znodes of the first two levels the limit is twice as
+ * high, so that one deep subtree can't use up the limit and hide the other subtrees.
  */
 export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
