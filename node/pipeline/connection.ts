@@ -350,6 +350,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   hangUp(): void {
     this.#isHungUp = true
+    // Otherwise the idle connections that a reconnect storm leaves behind would overtake requests.
+    this.usage.joinCrowd()
     if (!this.#cutter.isPaused && !this.yieldIfBusy()) this.close('the client closed its side')
   }
 

@@ -169,6 +169,20 @@ test('clients that hang up together are closed in turns', () => {
   assert.equal(member.pipeline.connections.size, 0)
 })
 
+test('a request overtakes the clients that have hung up before it', () => {
+  const { member, client, others } = timed(50, 0)
+  const { pipeline, loop } = member
+  loop.spentMs += 2000
+  client.ping()
+  loop.runUntilIdle()
+  loop.workMs = () => 50 - pipeline.connections.size
+  member.useUpSlice()
+  for (const { connection } of others) pipeline.turn(() => connection.hangUp())
+  client.ping()
+  while (client.replies.length < 2) loop.endRound()
+  assert.ok(pipeline.connections.size >= 50 - SLICE_MS)
+})
+
 test('a session lives while its request waits, but not while only its notification does', () => {
   const { member, client, others } = timed(30, 0)
   for (const other of others) {
