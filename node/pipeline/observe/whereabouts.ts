@@ -30,7 +30,7 @@ const AFTER_STALL_MS = 2000
 export interface Sighting extends Omit<ClientNote, 'connectedAgoMs' | 'session'> {
   readonly connectedAtMs: number
   /** The link on which another member has reported this connection. */
-  readonly link?: number
+  readonly link?: number | undefined
 }
 
 /** The facts about one of this member's own connections. */
@@ -171,7 +171,8 @@ export class Whereabouts {
     this.#unreported?.add(session)
   }
 
-  #lose(session: SessionId, { link: _, ...sighting }: Sighting): void {
-    this.#keep(session, sighting.reason === '' ? { ...sighting, cause: 'member' } : sighting)
+  #lose(session: SessionId, sighting: Sighting): void {
+    const cause = sighting.reason === '' ? 'member' : sighting.cause
+    this.#keep(session, { ...sighting, cause, link: undefined })
   }
 }
