@@ -163,8 +163,9 @@ export function zabOptions(
  */
 const LEADER_TIMEOUT_LEAST_MS = 1000
 
-function leaderTimeoutMs(tickTimeMs: number, configuredMs: number = 2 * tickTimeMs): number {
-  return configuredMs === 0 ? 0 : Math.max(configuredMs, LEADER_TIMEOUT_LEAST_MS)
+function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): number {
+  if (configuredMs === 0) return 0
+  return Math.max(configuredMs < 0 ? 2 * tickTimeMs : configuredMs, LEADER_TIMEOUT_LEAST_MS)
 }
 
 /**

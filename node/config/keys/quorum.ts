@@ -7,7 +7,6 @@ import {
   type Key,
   membershipLine,
   optional,
-  optionalInteger,
   PORTS,
   property,
   signedInteger,
@@ -83,10 +82,11 @@ class ElectionKeys {
 class LeaderKeys {
   /**
    * How long the voters wait for a leader that has stopped responding before they replace it. The
-   * default is two ticks, and the minimum is 1000. With 0, members use `initLimit` and `syncLimit`
-   * as Apache does, and may elect the same broken member repeatedly. Specific to zkcluster.
+   * default of -1 stands for 2 ticks, and a time below 1000 ms is raised to that. With 0, members
+   * use `initLimit` and `syncLimit` as Apache does, and may elect the same broken member
+   * repeatedly. Specific to zkcluster.
    */
-  timeoutMs: Key<number | undefined> = both('leader.timeoutMs', optionalInteger('ms', { min: 0 }))
+  timeoutMs: Key<number> = both('leader.timeoutMs', integerValue(-1, 'ms', { min: -1 }))
   /**
    * Whether the leader hands over to a faster voter when its own network is slow or its process
    * keeps pausing. This has no effect while a voter runs Apache or a release before 0.5. Specific
