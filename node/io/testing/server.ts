@@ -53,6 +53,8 @@ const ALONE = {
   reconfigure: () => undefined,
   notify: () => undefined,
   flush: () => undefined,
+  answerChecks: () => undefined,
+  takeMovedBytes: () => 0,
   stop: async () => undefined,
 } as unknown as Network
 
