@@ -59,7 +59,8 @@ export function findingText(finding: DelayFinding): string {
     cpu: `Its work waits ${ms} on average.`,
     network: `Its round trips to the other members take ${ms} or more.`,
     link: `A round trip takes ${ms} on average.`,
-    quorumPort: 'Elections take longer, because that member is elected in vain.',
+    quorumPort:
+      'That member cannot lead, so elections take longer, and may fail if a voter is down.',
   }
   return `${culpritText(finding)} ${effects[finding.kind]}`
 }

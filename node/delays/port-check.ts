@@ -1,6 +1,6 @@
 /** Tests now and then whether one other voter's quorum port can be reached. */
 
-const CHECK_EVERY_MS = 20_000
+const CHECK_EVERY_MS = 10_000
 /**
  * A port counts as closed after this many failed tests. One failure isn't enough, because a port
  * also closes for a moment when its member changes roles.

@@ -1,8 +1,8 @@
 /**
  * Decides which members an election passes over, meaning that it doesn't vote for them, because
- * they have just failed to lead (decision 18). A member is passed over only while the other voters
- * are a quorum without it. This also lasts only for a limited time, because that member may be the
- * only reachable one with the newest history.
+ * they have just failed to lead (decision 18). A member is passed over only while another voter can
+ * get a quorum. This also lasts only for a limited time, because that member may be the only
+ * reachable one with the newest history.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -57,7 +57,11 @@ export class Candidates {
     for (const id of isOn
       ? new Set([...failedLeaders.ids, ...members.voters.filter(isBlocked)])
       : []) {
-      if (isQuorum(other => other !== id && !passedOver.includes(other))) passedOver.push(id)
+      const stands = (other: PeerId): boolean => other !== id && !passedOver.includes(other)
+      const helps = members.voters.some(
+        other => stands(other) && takesPart(other) && this.#canVoteFor(id, other),
+      )
+      if (isQuorum(other => stands(other) || (other === id && helps))) passedOver.push(id)
     }
     const text = passedOver.join(' ')
     if (text === this.#passedOver.join(' ')) return false
@@ -76,6 +80,16 @@ export class Candidates {
     failedLeaders.forgive()
     this.#isPatienceOver = true
     return true
+  }
+
+  /** Whether `voter` would stand back and vote for `candidate`, whose log is at least as long. */
+  #canVoteFor(voter: PeerId, candidate: PeerId): boolean {
+    const { contacts, history, me, survey } = this.#core
+    const [own, other] = [voter, candidate].map(id =>
+      id === me ? history.last : survey.reports.get(id)?.last,
+    )
+    if (own === undefined || other === undefined || contacts.givesNoStance(voter)) return false
+    return own <= other
   }
 
   #bitOf(id: PeerId): number {

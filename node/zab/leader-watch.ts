@@ -44,6 +44,8 @@ interface Watched {
    * fault.
    */
   isBusy(): boolean
+  /** Whether the learner has no connection to the leader's quorum port yet. */
+  isConnecting(): boolean
   /**
    * Whether the learner is served by a follower (an observer master), in which case it can move
    * without disturbing other members.
@@ -254,9 +256,11 @@ export class LeaderWatch {
     // recover. TCP doubles its pause between retransmissions, so the recovery can take as long as
     // the outage itself.
     if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
+    // A leader's own doubt counts only if this member can't even connect to it.
+    const isShutOut = this.#learner.isConnecting()
     return this.#isQuorum(id => {
       const opinion = this.#opinionOf(id)
-      return opinion === 'elsewhere' || (opinion === 'doubts' && id !== this.#leader)
+      return opinion === 'elsewhere' || (opinion === 'doubts' && (id !== this.#leader || isShutOut))
     })
   }
 

@@ -96,6 +96,7 @@ export class Learner {
     this.#silence = new Silence(core.options.connectLimitTicks || core.options.initLimitTicks)
     this.#watch = new LeaderWatch(core, leader, {
       isBusy: () => this.#phase === 'promising' || this.#phase === 'logging',
+      isConnecting: () => this.#phase === 'connecting',
       hasMaster: () => this.#servedBy !== undefined,
       probe: () => void this.#call(true),
     })

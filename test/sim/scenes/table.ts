@@ -2,6 +2,7 @@
 import { OVERLOADS } from '../clients/overloads.ts'
 import { apacheLeads } from './apache-leads.ts'
 import { clone } from './clone.ts'
+import { closedPortOfLastTwo } from './closed-port.ts'
 import { contested } from './contested.ts'
 import { CORE_QUORUM } from './core-quorum.ts'
 import { CRASH_POINTS } from './crash-points.ts'
@@ -33,6 +34,7 @@ export const SCENES: readonly Scene[] = [
   unprovenTail,
   unawareLeader,
   deposedLeader,
+  closedPortOfLastTwo,
   lostDisk,
   lostDiskAndFailedLeader,
   lostMajority,
