@@ -80,6 +80,8 @@ test('members that were not asked are not counted', () => {
   assert.equal(up.hasQuorum, true)
   const late = judge([member(1, srvr('leader', '0x1'))], { gap, isRefusing: true })
   assert.equal(late.hasQuorum, false)
+  const busy = ['leader', 'follower', 'follower'].map((mode, i) => member(i + 1, srvr(mode, '0x1')))
+  assert.equal(judge(busy, { gap, isRefusing: true }).hasQuorum, true)
   assert.match(statusText(up), /There is a quorum; no way there\.$/)
 })
 

@@ -222,6 +222,8 @@ export function judge(
   const majority = Math.floor(voters.length / 2) + 1
   const isCounted = !hasGroups && gap === undefined
   const slow = mergedFindings(answers.flatMap(answer => answer.slow ?? []))
+  // A session also fails to open in time if members are slow, or if the ensemble is overloaded.
+  const isOnlySlow = slow.length > 0 || (leader !== undefined && serving >= Math.max(majority, 2))
   return {
     ...(split === undefined ? {} : { split }),
     ...(slow.length === 0 ? {} : { slow }),
@@ -232,8 +234,7 @@ export function judge(
     // only while there is one.
     hasQuorum: isCounted
       ? serving >= majority
-      : // If members are slow, a session that failed to open does not prove a lost quorum.
-        (!isRefusing || slow.length > 0) && members.some(each => each.isServing),
+      : (!isRefusing || isOnlySlow) && members.some(each => each.isServing),
     margin: isCounted ? serving - majority : undefined,
     gap,
   }
