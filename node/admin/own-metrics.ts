@@ -105,12 +105,18 @@ export interface DelaySample {
 
 export function readDelayGauges(view: AdminView): readonly DelaySample[] {
   const delays = view.delays()
-  const own = delays?.reports.get(view.quorum()?.peerId ?? -1)
+  const me = view.quorum()?.peerId ?? -1
+  const own = delays?.reports.get(me)
   if (delays === undefined || own === undefined) return []
   const samples: DelaySample[] = []
   for (const { kind, member, others } of delays.findings) {
     const labels = { member, kind, ...(kind === 'link' && { peer: others.join() }) }
     samples.push({ name: 'zkcluster_slow_member', labels, value: 1 })
+  }
+  // A healthy member exports zeros for itself, so that the metric isn't missing.
+  for (const kind of ['cpu', 'network', 'quorumPort']) {
+    if (delays.findings.some(each => each.member === me && each.kind === kind)) continue
+    samples.push({ name: 'zkcluster_slow_member', labels: { member: me, kind }, value: 0 })
   }
   for (const { to: peer, meanMs } of own.links) {
     samples.push({ name: 'zkcluster_round_trip_seconds', labels: { peer }, value: meanMs / 1000 })
