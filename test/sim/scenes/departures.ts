@@ -34,7 +34,12 @@ async function loseClient(ensemble: Ensemble, { id }: Machine): Promise<Client> 
 
 function endsWithin(ensemble: Ensemble, { id, session }: Client, ms: number): Promise<void> {
   return within(ensemble, ms, `the session of client ${id} ends`, () => {
-    return ensemble.machines.some(({ isLeading }) => isLeading) && !isAlive(ensemble, session)
+    // An observer whose master has vanished hears nothing for at least a second, whatever the tick.
+    const gone = ensemble.machines.filter(({ isRunning }) => !isRunning)
+    const machines = ensemble.machines.filter(({ peer }) =>
+      gone.every(each => each.id !== peer?.observerMaster),
+    )
+    return machines.some(({ isLeading }) => isLeading) && !isAlive({ machines }, session)
   })
 }
 

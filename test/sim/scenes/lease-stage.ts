@@ -42,7 +42,7 @@ export function cutOff(
   }
 }
 
-export function isAlive({ machines }: Ensemble, session: bigint): boolean {
+export function isAlive({ machines }: Pick<Ensemble, 'machines'>, session: bigint): boolean {
   return machines.some(({ serving }) => serving?.pipeline.database.sessions.has(sessionId(session)))
 }
 
