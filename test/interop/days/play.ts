@@ -23,6 +23,9 @@ export async function play(day: Day, side: Side): Promise<Outcome> {
   try {
     await shift.begin(day.startsWith)
     for (const operation of day.operations) await shift.perform(operation)
+    shift.doing = 'reading the logs'
+    const [needless] = site.ensemble.running.flatMap(member => member.logged(NEEDLESS) ?? [])
+    if (needless !== undefined) throw new Error(`a safeguard has triggered: ${needless}`)
     return { steps: shift.steps }
   } catch (error) {
     site.ensemble.keep ||= side.kind === 'ours'
@@ -32,6 +35,10 @@ export async function play(day: Day, side: Side): Promise<Outcome> {
     await site.close()
   }
 }
+
+/** No member is broken on an ordinary day, so none may be replaced or be called slow. */
+const NEEDLESS =
+  /would be faster under another member|silent or stuck|link is slow|quorum port is closed/
 
 interface Circumstances {
   /** The member whose clients have to move. */
