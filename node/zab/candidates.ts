@@ -16,6 +16,7 @@ export class Candidates {
    */
   readonly #objections = new Map<PeerId, number>()
   #passedOver: readonly PeerId[] = []
+  #dispensable: readonly PeerId[] = []
   #isPatienceOver = false
 
   constructor(core: Core) {
@@ -33,6 +34,11 @@ export class Candidates {
 
   isPassedOver(id: PeerId): boolean {
     return this.#passedOver.includes(id)
+  }
+
+  /** Whether the member is passed over, and the other voters are a quorum even without its vote. */
+  isDispensable(id: PeerId): boolean {
+    return this.#dispensable.includes(id)
   }
 
   hear(from: PeerId, objections: number): void {
@@ -63,6 +69,7 @@ export class Candidates {
       )
       if (isQuorum(other => stands(other) || (other === id && helps))) passedOver.push(id)
     }
+    this.#dispensable = passedOver.filter(id => isQuorum(other => other !== id))
     const text = passedOver.join(' ')
     if (text === this.#passedOver.join(' ')) return false
     this.#passedOver = passedOver

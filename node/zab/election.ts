@@ -205,7 +205,7 @@ export class Election {
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
       if (!isLeader || !(isElected || isSameEnsemble(ballot.ensembleId, ensembleId))) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
-      if (!this.#disks.isFit(ballot) || this.#candidates.isPassedOver(id)) continue
+      if (!this.#disks.isFit(ballot) || this.#candidates.isDispensable(id)) continue
       if (!this.#isFollowed(ballot, each => this.#isLooking(each))) continue
       voting.join(ballot.round)
       this.#decide(ballot, false)
@@ -413,7 +413,7 @@ export class Election {
    */
   #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
-    const needsProof = this.#candidates.isPassedOver(Number(ballot.leader))
+    const needsProof = this.#candidates.isDispensable(Number(ballot.leader))
     return members.rulesOfOthers.some(rule =>
       isQuorum(options.hasOracle ? withoutOther(rule, Number(ballot.leader)) : rule, id => {
         const other = this.#established.get(id)

@@ -21,7 +21,8 @@ const LOOKS = voteFor(3, 'looking', stance(false))
 function watching({ ping = PING, voters = 3, options = {} } = {}) {
   const core = coreOf({ features: Feature.ancestry, ...options }, membership(voters, 0))
   const driver = new Driver(core, { on: () => {} })
-  const learner = { isBusy: () => false, hasMaster: () => false, probe: () => {} }
+  const no = (): boolean => false
+  const learner = { isBusy: no, isConnecting: no, hasMaster: no, probe: () => {} }
   const watch = new LeaderWatch(core, LEADER, learner)
   watch.onPacket(ping)
   watch.onServed()
