@@ -52,6 +52,7 @@ interface Stage {
 
 /** One ensemble goes through all points, one after the other. */
 async function crashPoints(ensemble: Ensemble, kind: SyncKind, stop: Stop): Promise<void> {
+  let begun = 0
   let seen = 0
   let at = 0
   for (let isDone = false; !isDone; at++) {
@@ -63,11 +64,13 @@ async function crashPoints(ensemble: Ensemble, kind: SyncKind, stop: Stop): Prom
       return joiner.serving !== undefined || eventsOf(stage) - before >= at
     })
     isDone = joiner.serving !== undefined
+    if (syncs.length > 0) begun++
     if (syncs.some(sync => isOfKind(sync, kind))) seen++
     await inflict(ensemble, stage, stop)
     await proceed(ensemble, stage)
   }
-  invariant(seen > at / 4, `the way is that of ${kind}`, () => ({ seen, at }))
+  // At the early points, the leader hasn't chosen how to synchronise yet.
+  invariant(seen >= 5 && seen > begun / 2, `the way is that of ${kind}`, () => ({ seen, begun }))
   invariant(at > 15, 'there are many points', () => ({ at }))
 }
 
