@@ -239,8 +239,10 @@ test('answers that HTTP clients do not read count towards the limit for all clie
       socket.write(get.repeat(50))
     }
     const cut = /connection closed.* for unread replies/g
-    const cuts = (): number => [...limited.logTail().matchAll(cut)].length
-    await poll('the member disconnects two of them', async () => cuts() === 2 || undefined)
+    const cuts = (): number => [...limited.log.matchAll(cut)].length
+    // Four answers exceed the limit by two. The member may also stop the reads just below the limit,
+    // and then disconnects every client that has read nothing for five seconds, which can be three.
+    await poll('the member disconnects at least two', async () => cuts() >= 2 || undefined, 30_000)
     assert.equal((await ask(limited.adminPort, 'GET', '/api/znodes/long')).text.length, 1_000_000)
   } finally {
     for (const socket of sockets) socket.destroy()
