@@ -71,7 +71,7 @@ export async function ensembleStatus(
   if (membership.members.length === 0) return judge(first)
   const listed = membersOf(membership, given[0]?.place.port)
   const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
-  const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT])
+  const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT], first)
   // If none of the configured members can be reached, their names may be valid only inside the
   // ensemble's network. That doesn't mean that the members are down, so report only the servers
   // that the user named.
@@ -286,11 +286,15 @@ export function portFor(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
 }
 
-/** Queries every member. Without `adminPorts`, only the client ports are asked. */
+/**
+ * Queries every member. Without `adminPorts`, only the client ports are asked. A member that has
+ * already failed to answer in `earlier` isn't asked again, because that would double the wait.
+ */
 async function askAll(
   members: readonly MemberAddress[],
   tls: TlsOptions | undefined,
   adminPorts: readonly number[] | undefined,
+  earlier: readonly MemberReplies[] = [],
 ): Promise<readonly MemberReplies[]> {
   return await Promise.all(
     members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
@@ -303,6 +307,8 @@ async function askAll(
           failure: UNLOCATED,
         }
       const name = printHostPort(place)
+      const silent = earlier.find(({ server, srvr }) => server === name && srvr === '')
+      if (silent !== undefined) return { ...silent, id, isVoter }
       const { text, reason } = await askSrvr(place, tls)
       const reports = adminPorts && (await reportsOf(place, portFor(adminPorts, i), text, tls))
       const answer = { id, server: name, isVoter, srvr: text, ...reports }
