@@ -3,6 +3,7 @@ import type { JSX } from 'preact'
 import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
 import type { LiveEvent, Member, Memory, Role } from '../../lib/wire/live.ts'
+import { isCutLink } from '../../lib/wire/slow-members.ts'
 import { addressAt } from '../browser/fallback.ts'
 import {
   adviceOf,
@@ -103,6 +104,7 @@ function linkOf(member: Member, members: readonly Member[]): readonly [string, s
     return kind === 'quorumPort' ? named === member.id : ends.includes(named)
   })
   if (slow?.kind === 'quorumPort') return ['behind', 'port closed']
+  if (slow !== undefined && isCutLink(slow)) return ['broken', 'no answer']
   if (slow !== undefined) return ['behind', `slow, ${shownFigure(slow.delayMs, 'ms')}`]
   const lag = lagOf(member, members)
   if (!member.isSynced) return ['behind', 'syncing']

@@ -13,8 +13,13 @@ export interface DelayFinding {
   readonly kind: (typeof DELAY_KINDS)[number]
   readonly member: PeerId
   readonly others: readonly PeerId[]
-  /** The mean delay or round trip. It is 0 for a closed port. */
+  /** The mean delay or round trip. It is 0 for a closed port, and for a link that is cut. */
   readonly delayMs: number
+}
+
+/** Whether the finding is about a link on which nothing arrives at all. */
+export function isCutLink({ kind, delayMs }: DelayFinding): boolean {
+  return kind === 'link' && delayMs === 0
 }
 
 /**
@@ -58,7 +63,9 @@ export function findingText(finding: DelayFinding): string {
   const effects = {
     cpu: `Its work waits ${ms} on average.`,
     network: `Its round trips to the other members take ${ms} or more.`,
-    link: `A round trip takes ${ms} on average.`,
+    link: isCutLink(finding)
+      ? "These two members can't reach each other at all."
+      : `A round trip takes ${ms} on average.`,
     quorumPort:
       'That member cannot lead, so elections take longer, and may fail if a voter is down.',
   }
@@ -68,6 +75,6 @@ export function findingText(finding: DelayFinding): string {
 export const DELAY_REMEDIES: Readonly<Record<DelayFinding['kind'], string>> = {
   cpu: "Check the member's CPU limit, and whether its machine is overloaded or swaps.",
   network: 'Check the network interface of that machine, its switch port, and what else it sends.',
-  link: 'Check the route between these two machines.',
+  link: 'Check the route and the firewalls between these two machines.',
   quorumPort: 'Open the first port of its server.N line, usually 2888, for all other members.',
 }

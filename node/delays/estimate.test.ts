@@ -32,7 +32,7 @@ function estimates(reports: Reports): readonly number[] {
 }
 
 function named(reports: Reports): readonly string[] {
-  return findingsOf(reports, VOTERS).map(
+  return findingsOf(reports, VOTERS, 1).map(
     ({ kind, member, others }) => `${kind} ${member} ${others.join()}`,
   )
 }

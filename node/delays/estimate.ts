@@ -85,6 +85,11 @@ export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | unde
   }
 }
 
+/** Whether `listener` has recently received a ping or an answer from `speaker`. */
+export function hears(reports: Reports, listener: PeerId, speaker: PeerId): boolean {
+  return sideOf(reports, listener, speaker)?.isSilent === false
+}
+
 /** Whether `from` has found that it can't connect to the quorum port of `to`. */
 export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolean {
   return sideOf(reports, from, to)?.isPortClosed === true

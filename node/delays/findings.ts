@@ -1,16 +1,27 @@
 /** Names the members and links that are to blame for slow requests. */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
-import { cpuDelayMs, hasHeavyTraffic, isPortClosed, linkBetween, type Reports } from './estimate.ts'
+import {
+  cpuDelayMs,
+  hasHeavyTraffic,
+  hears,
+  isPortClosed,
+  linkBetween,
+  type Reports,
+} from './estimate.ts'
 
 /** A longer round trip counts as a fault, because no two places on earth are this far apart. */
 const DISTANCE_MOST_MS = 500
 
 /**
- * Returns the members and links that are slow or unreachable at this moment. Only `voters` measure
- * their links to each other.
+ * Returns the members and links that are slow or unreachable at this moment, as member `me` sees
+ * them. Only `voters` measure their links to each other.
  */
-export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonly DelayFinding[] {
+export function findingsOf(
+  reports: Reports,
+  voters: readonly PeerId[],
+  me: PeerId,
+): readonly DelayFinding[] {
   const ids = [...new Set([...voters, ...reports.keys()])].sort((a, b) => a - b)
   const findings: DelayFinding[] = []
   for (const member of ids) {
@@ -20,7 +31,27 @@ export function findingsOf(reports: Reports, voters: readonly PeerId[]): readonl
     if (others.length > 0) findings.push({ kind: 'quorumPort', member, others, delayMs: 0 })
   }
   const ofLinks = linkFindings(measuredLinks(reports, ids), ids, voters)
-  return [...findings, ...ofLinks.filter(finding => !isCausedByTraffic(reports, finding))]
+  findings.push(...ofLinks.filter(finding => !isCausedByTraffic(reports, finding)))
+  const slow = findings.filter(({ kind }) => kind === 'cpu' || kind === 'network')
+  const others = voters.filter(id => id !== me && !slow.some(({ member }) => member === id))
+  return [...findings, ...cutLinks(reports, others, me)]
+}
+
+/**
+ * Finds pairs of voters that don't hear each other, although `me` hears both. Only a third member
+ * can detect this, because a cut link looks like a crashed member from either end.
+ */
+function cutLinks(
+  reports: Reports,
+  voters: readonly PeerId[],
+  me: PeerId,
+): readonly DelayFinding[] {
+  const running = voters.filter(id => reports.has(id) && hears(reports, me, id))
+  return running.flatMap(member =>
+    running
+      .filter(id => id > member && !hears(reports, member, id) && !hears(reports, id, member))
+      .map(id => ({ kind: 'link', member, others: [id], delayMs: 0 })),
+  )
 }
 
 /** Whether the ensemble's own traffic explains a finding about a member's network or a link. */

@@ -6,7 +6,7 @@
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { type DelayFinding, findingText, keyOf } from '../../lib/wire/slow-members.ts'
+import { type DelayFinding, findingText, isCutLink, keyOf } from '../../lib/wire/slow-members.ts'
 import { cpuDelayMs, isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
 import { Evacuation, isSlowerThanOthers } from '../delays/evacuation.ts'
 import { findingsOf } from '../delays/findings.ts'
@@ -154,9 +154,9 @@ export class DelayWatch {
     const hasYielded = nowMs - this.#yieldedAtMs < YIELDED_MS
     this.measurements.ping({ voters, leader, hasYielded }, lateMs, nowMs)
     const reports = this.measurements.reports(nowMs)
-    this.#logFindings(findingsOf(reports, voters), member, nowMs)
-    this.#handOverIfSlow(reports, member, nowMs)
     const { me, moveClients } = this.#options
+    this.#logFindings(findingsOf(reports, voters, me), member, nowMs)
+    this.#handOverIfSlow(reports, member, nowMs)
     const findings = this.#findings.confirmed
     const isSlow = leader !== undefined && isSlowerThanOthers(me, leader, voters, findings)
     const percentage = this.#evacuation.next(isSlow, nowMs)
@@ -164,8 +164,8 @@ export class DelayWatch {
   }
 
   /**
-   * Logs findings that begin or end. A finding is logged only by the leader and by the member that
-   * it names.
+   * Logs findings that begin or end. A finding is logged by the leader and by the member that it
+   * names. A cut link is logged by every member that detects it, because its two ends can't.
    */
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options
@@ -174,7 +174,8 @@ export class DelayWatch {
     const after = this.#findings.lasting
     for (const [key, finding] of new Map([...before, ...after])) {
       const { kind, member } = finding
-      if (before.has(key) === after.has(key) || (role !== 'leading' && member !== me)) continue
+      const mustLog = role === 'leading' || member === me || isCutLink(finding)
+      if (before.has(key) === after.has(key) || !mustLog) continue
       const subject = kind === 'quorumPort' ? 'a quorum port' : 'a member or link'
       const [problem, end] =
         kind === 'quorumPort' ? ['is closed', 'is open again'] : ['is slow', 'is fast again']

@@ -121,6 +121,8 @@ const closedPort: Slowdown = ({ net, world }, { id }) => {
   net.add({ to: id, port: 'quorum', effect: world.random.pick(['drop', 'reject'] as const) })
 }
 
+const frozen: Slowdown = (_, { process }) => void process?.freeze()
+
 function pausesOnce({ world }: Ensemble, { process }: Machine): void {
   process?.pause()
   world.after(2900, () => process?.resume())
@@ -149,6 +151,25 @@ async function successorWithClosedPort(ensemble: Ensemble): Promise<void> {
   await expectNamed(ensemble, `quorumPort ${closed.id}`)
   leader.stop()
   await within(ensemble, 500, 'the other voter succeeds', () => open!.isLeading)
+}
+
+/** Nothing passes between one follower and another voter. The third voter must name that link. */
+function cutLink(otherEnd: 'leader' | 'follower'): Scene['play'] {
+  return async ensemble => {
+    const leader = await warmUp(ensemble)
+    const [one, follower] = others(ensemble, leader)
+    const [other, third] = otherEnd === 'leader' ? [leader, follower!] : [follower!, leader]
+    const warnings = listen(third, 'a member or link is slow')
+    const repairs = [
+      ensemble.net.add({ from: one.id, to: other.id, effect: 'drop' }),
+      ensemble.net.add({ from: other.id, to: one.id, effect: 'drop' }),
+    ]
+    const expected = `link ${Math.min(one.id, other.id)}`
+    const isNamed = (): boolean => findingsAt(third) === expected && warnings.length === 1
+    await within(ensemble, RECOVERY_MS, `the third voter names "${expected}"`, isNamed)
+    for (const repair of repairs) repair()
+    await within(ensemble, 2 * RECOVERY_MS, 'the finding ends', () => findingsAt(third) === '')
+  }
 }
 
 /** Each client of this scene knows all members. */
@@ -206,6 +227,9 @@ export const SLOW_MEMBERS: readonly Scene[] = [
     leaderStays(ofFollower(closedPort), ({ id }) => `quorumPort ${id}`),
     setting(),
   ),
+  scene('a cut link between followers', cutLink('follower'), setting()),
+  scene('a cut link between the leader and a follower', cutLink('leader'), setting()),
+  scene('a follower that is frozen', leaderStays(ofFollower(frozen)), setting()),
   scene(
     'all members are short of CPU',
     leaderStays(ofAll(pausing(50, 450)), () => undefined),
