@@ -17,7 +17,9 @@ export interface Window {
   readonly timeline: string
   /** The full copies, oldest first. */
   readonly copies: readonly [Copy, ...Copy[]]
-  /** Returns the point in time whose state a copy holds. See `momentsOf`. */
+  /**
+   * Returns the time at which the tree was in the state that a full copy holds. See `momentsOf`.
+   */
   readonly momentMs: (copy: Copy) => number
   /**
    * The segments, sorted by `after`. They may overlap, because two archivers may write at the same
@@ -43,8 +45,8 @@ interface Contents extends Described {
   /** Descriptions of the objects that are missing. */
   readonly holes: readonly string[]
   /**
-   * True if the newest transactions can't be restored, because they were archived after the end of
-   * the last window.
+   * True if the newest transactions can't be restored, because an earlier segment or the full copy
+   * that they depend on is missing.
    */
   readonly isEndLost: boolean
 }
@@ -128,14 +130,16 @@ interface Growing extends Window {
   untilMs: number
 }
 
-/** The objects of one timeline, sorted by key, and so by zxid within each kind. */
+/**
+ * The objects of one timeline, sorted by key. Objects of the same kind are therefore in zxid order.
+ */
 type Found = ReadonlyMap<Named, Listed>
 
 /**
- * Returns the latest point in time that can be restored with an object, which is normally the time
- * in its name. A full copy or a mark (the record of an idle period) can't cover anything after its
- * upload. So if its name is more than CLOCK_SKEW_MS later than its upload time, a clock was wrong,
- * and the upload time is returned.
+ * Returns the latest point in time that can be restored with an object. That is normally the time
+ * in the object's name. However, a full copy or a mark (the record of an idle period) can't cover
+ * any time after its upload. So if its name has a time that is more than CLOCK_SKEW_MS after the
+ * upload, a clock was wrong, and the upload time is returned instead.
  */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
@@ -145,10 +149,10 @@ function reachMs(named: Named, found: Found): number {
 }
 
 /**
- * Returns a function that gives the point in time whose state a copy holds. This is usually the
- * time in the copy's name, but that time may come from a clock that was behind. So a copy is never
- * dated earlier than any segment or copy before it. For those earlier objects, we use the time in
- * their name or their upload time, whichever is earlier.
+ * Returns a function that gives the time at which the tree was in the state that a full copy holds.
+ * This is usually the time in the copy's name. But that time may come from a clock that was behind.
+ * So the result is never earlier than the time of any segment or copy that precedes this copy. For
+ * those objects, the earlier of two times is used: the time in the name, or the time of the upload.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -218,8 +222,9 @@ function contentsOf(
   const folder = `${location}/${ROOT}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
-  // Collect the zxids at which the objects start. If one of them lies after the end of a window,
-  // the transactions in between were lost.
+  // Collect the zxids at which the timeline's segments, marks and windows start. A window is an
+  // unbroken run of transactions. If something starts after the end of a window, the transactions
+  // in between were lost.
   const starts = [
     ...segments.map(({ after }) => after),
     ...marks.map(mark => mark.zxid),

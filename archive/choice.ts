@@ -13,12 +13,17 @@ export interface TimelineChoice {
   /** The name of the only timeline to consider. */
   readonly timeline?: string | undefined
   /**
-   * If the archive has timelines of this owner, only those and their predecessors are considered.
+   * The ensemble whose timelines are preferred. On Kubernetes, this is the cluster's
+   * `namespace/name`. If the archive has timelines of this ensemble, only those timelines and their
+   * predecessors are considered.
    */
   readonly owner?: string | undefined
 }
 
-/** Messages list only this many of the newest windows. */
+/**
+ * The maximum number of windows (periods that can be restored) that a message lists. The newest
+ * ones are listed.
+ */
 const LISTED_MAX = 5
 
 export function ownerText({ header }: Timeline): string {
@@ -85,8 +90,8 @@ function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boo
 }
 
 /**
- * Returns the window that contains the target. Otherwise throws an ArchiveError that lists the
- * windows.
+ * Returns the window (a period that can be restored) that contains the target. If there is none,
+ * throws an ArchiveError that lists the windows.
  */
 export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoice = {}): Window {
   const all = timelinesOf(catalog, choice)
@@ -97,8 +102,9 @@ export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoic
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  // If one timeline ends before another begins, both can contain the requested time only if a clock
-  // was wrong. The user then has to choose the timeline.
+  // Two timelines may both contain the requested time, although one ends at an earlier zxid than
+  // the other begins. This happens only if a clock was wrong. The user then has to choose the
+  // timeline.
   const isAcrossGap =
     target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
   if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {

@@ -1,16 +1,16 @@
 /**
- * Works out which timeline is the continuation of which other (archive.md "Descent"), without
- * relying on clocks.
+ * Works out which timelines in an archive continue which earlier ones, without relying on clocks
+ * (archive.md "Descent").
  */
 import { epochOf, type Zxid, zxid } from '../lib/wire/ids.ts'
 import type { HeaderFields } from './records.ts'
 
-/** The facts about a timeline from which its descent is worked out. */
+/** The data about a timeline that is needed to work out which timelines it continues. */
 export interface Described {
   readonly name: string
   /** The timeline's header, or undefined if its records are lost or unreadable. */
   readonly header: HeaderFields | undefined
-  /** The lowest and the highest zxid that its objects name. */
+  /** The lowest and the highest zxid in the names of the timeline's stored objects. */
   readonly start: Zxid
   readonly end: Zxid
   /** The time of the timeline's last mark (the record of an idle period), or 0 if it has none. */
@@ -30,7 +30,7 @@ export interface Descent extends Described {
    */
   readonly history: string
   /**
-   * Maps the name of each predecessor to the last zxid that this predecessor had when this timeline
+   * Maps the name of each predecessor to the last zxid that the predecessor had when this timeline
    * began.
    */
   readonly follows: ReadonlyMap<string, Zxid>
@@ -39,20 +39,24 @@ export interface Descent extends Described {
 /** Only a restore or a recovery produces an epoch this high. */
 export const RESTORED_EPOCH_MIN = 10_000
 /**
- * After a successor has begun, a second archiver may still write a mark to the parent timeline for
- * this long.
+ * After a new timeline has begun, a second archiver may still write to the parent timeline that its
+ * ensemble is idle. Such a record is called a mark. Marks within this time don't count as proof
+ * that the parent's ensemble kept serving.
  */
 const LATE_MARK_MS = 15_000
 
 /**
- * Whether the timeline has an owner record. Older archivers wrote none. They recorded only the name
- * of a parent timeline, and that parent could even belong to another ensemble.
+ * Whether the timeline has an owner record. Older archivers didn't write owner records. They stored
+ * only the name of a parent timeline, and that parent could have been written for another ensemble.
  */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
 }
 
-/** The timelines with their descent. Successors come after their predecessors. */
+/**
+ * Returns the timelines, each with its generation, history id and predecessors added. A timeline
+ * comes after its predecessors in the result.
+ */
 export function byDescent<T extends Described>(timelines: readonly T[]): readonly (T & Descent)[] {
   const waiting = new Map(timelines.map(each => [each.name, each]))
   const placed = new Map<string, T & Descent>()
@@ -69,8 +73,8 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
 }
 
 /**
- * Compares two timelines for sorting. The order must be the same for two archivers of one ensemble,
- * even while both are writing, so that they agree on which timeline is the last.
+ * Compares two timelines for sorting. Two archivers of one ensemble must agree on which timeline is
+ * the last. So both must get the same order, even while they are adding to their timelines.
  */
 function compare(a: Descent, b: Descent): number {
   return (
@@ -107,8 +111,9 @@ function descentOf(
 }
 
 /**
- * Whether `later` is a successor of `earlier`, and `earlier` has received no transactions since
- * `later` began.
+ * Whether `later` is a successor of `earlier`. If both have the same `history` id, the timeline
+ * that reaches the higher zxid is the successor. Otherwise `later` must have recorded `earlier` as
+ * a predecessor, and `earlier` must not have grown since that was recorded.
  */
 export function succeeds(later: Descent, earlier: Descent): boolean {
   const owner = earlier.header?.owner
@@ -121,9 +126,9 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
 }
 
 /**
- * Whether the ensemble of the second timeline (the parent) kept serving after the first timeline
- * began. The evidence is the time of the parent's last mark, because an archiver keeps writing
- * marks even when its ensemble has no transactions.
+ * Checks whether the ensemble of a parent timeline (second argument) kept serving after the child
+ * timeline (first argument) began. This is judged by the time of the parent's last mark. An
+ * archiver keeps writing marks while its ensemble is idle.
  */
 function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   if (header?.parent?.timeline !== name) return false
@@ -132,7 +137,7 @@ function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   )
 }
 
-/** Returns the timeline that replaced the named one when a user took the archive over. */
+/** Returns the timeline that replaced the timeline `name` when a user took over the archive. */
 export function replacementOf<T extends Descent>(all: readonly T[], name: string): T | undefined {
   return all.findLast(({ header }) => header?.replaces?.includes(name))
 }
@@ -147,7 +152,7 @@ export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
   return open.filter(each => !open.some(other => succeeds(other, each)))
 }
 
-/** Returns the timeline, its predecessors, and the other timelines of the same history. */
+/** Returns `last`, its predecessors, and all other timelines with the same `history` id. */
 export function timelinesInLine<T extends Descent>(all: readonly T[], last: T): readonly T[] {
   return all.filter(each => each.history === last.history || succeeds(last, each))
 }

@@ -93,8 +93,9 @@ export class DirectoryHistory implements History {
    */
   async #newest(scope: Scope): Promise<PastState> {
     const { disk, snapshots, logs } = this.#of
-    // Read the transaction log after the other files. A running member writes the log first, so if
-    // we read the log first, the other files could be newer, and the log would seem incomplete.
+    // Read the transaction log last. A running member updates its log before its other files. If we
+    // read the log first, the other files could be newer by the time we read them, and the log
+    // would seem incomplete.
     const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
     const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
     const end = await this.end()
@@ -102,8 +103,9 @@ export class DirectoryHistory implements History {
     if (file !== undefined && logged < file.zxid) {
       throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
     }
-    // After each snapshot, a member starts a new log file at its next write. If there is no such
-    // file, either nothing was written or the file is missing.
+    // After each snapshot, a member starts a new log file at its next write. So if no log file
+    // starts after the newest snapshot, either the member wrote nothing more, or a log file is
+    // missing.
     const newestLog = (await this.#logStarts()).at(-1) ?? NO_ZXID
     if (committed === NO_ZXID && file !== undefined && newestLog <= file.zxid) {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
@@ -118,8 +120,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Warns if the files seem to have been copied incompletely or mixed up. This is only a warning,
-   * because a crash, a standalone run or a wrong clock leaves the same signs.
+   * Warns if the files seem to have been copied incompletely, or to come from different ensembles.
+   * These are warnings rather than errors, because intact files can look the same after a crash,
+   * after a run in standalone mode, or if a clock was wrong.
    */
   async #warnOfBadCopy({ zxid: logged, untilMs }: End, hasCommit: boolean): Promise<void> {
     const { disk, snapshots, logs, warn } = this.#of
@@ -160,14 +163,16 @@ export class DirectoryHistory implements History {
       if (next === undefined) throw this.#noLog()
       throw outside(target, `${logs} holds transactions from ${timeText(next.timeMs)} on`)
     }
-    // Don't use a snapshot that is newer than `last`. It may hold transactions that the log lacks,
-    // and those could have happened after the target time.
+    // `last` is the last logged transaction up to the target time. Don't use a snapshot that is
+    // newer than `last`. Such a snapshot may hold transactions that the log lacks, and those could
+    // have happened after the target time.
     if (next !== undefined) {
       return await this.#restore({ kind: 'before', zxid: next.zxid }, scope, last.zxid, target)
     }
     const state = await this.#newest(scope)
     const end = `the log in ${logs} ends at ${hex(last.zxid)} (${timeText(last.timeMs)})`
-    // Check whether the running member has written more in the meantime.
+    // A running member may have written more since the log was scanned above. If those writes go
+    // past the target time, start again.
     if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
       return await this.#atTime(target, scope)
     }
@@ -179,7 +184,8 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Restores the target, using no snapshot after `upTo`. `named` is the target as the user gave it.
+   * Restores the state at `target`. Snapshots that are newer than `upTo` are skipped. `named` is
+   * the target that the user asked for, and appears in error messages.
    */
   async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<PastState> {
     const files = await this.#snapshots()
@@ -204,8 +210,8 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Loads a snapshot and replays the log. Returns undefined if the snapshot already contains
-   * transactions beyond the target.
+   * Loads a snapshot and replays the transaction log up to `target`. Returns undefined if the
+   * snapshot already contains transactions that come after `target`.
    */
   async #replay(
     file: SnapshotFile,
@@ -240,9 +246,9 @@ export class DirectoryHistory implements History {
     } catch (error) {
       throw isDamage(error) ? this.#mixed(error.message) : error
     }
-    // If the whole tree is loaded, comparing its digest has already shown that no applied
-    // transaction is missing. Only the epoch changes after the last applied transaction still need
-    // to be checked.
+    // If the whole tree is loaded, the digest comparison above has already shown that no
+    // transaction is missing up to the last applied one. In that case, check only the epoch changes
+    // after that transaction.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
@@ -250,9 +256,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Checks that no transactions are missing where the epoch changes (see log-seams.ts). To do so,
-   * it replays the log again for just a few znodes. In each new epoch, it looks at the first
-   * transaction that has a digest, and keeps the znodes that this transaction changes.
+   * Checks that no transactions are missing where the epoch changes (see log-seams.ts). For each
+   * new epoch, it checks the digest of the first transaction that has one. To do that, it loads the
+   * snapshot and replays the log again, but only for the znodes that those transactions change.
    */
   async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
@@ -283,8 +289,8 @@ export class DirectoryHistory implements History {
     if (stated > NO_ZXID && point?.zxid === stated && point.version === DIGEST_VERSION) {
       return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
     }
-    // Snapshots that a leader has sent, and those of older versions, don't state their last zxid.
-    // So also look for the newest zxid in the znodes' stats.
+    // Some snapshots don't record their last zxid: those received from a leader, and those written
+    // by older versions. So also look for the newest zxid in the znodes' stats.
     const [seen] = newestStatChange(database.tree)
     const exactAt = seen > stated ? seen : stated
     const digest = exactAt === NO_ZXID ? newDatabase().tree.digest : undefined
@@ -310,9 +316,9 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Returns the error for a snapshot and a transaction log that come from different ensembles. We
-   * fail instead of trying an older snapshot. A member's first snapshot is empty and matches any
-   * log, so that attempt could succeed and hide the mix-up.
+   * Returns the error for a snapshot and a transaction log that come from different ensembles.
+   * After this error, the restore doesn't fall back to an older snapshot. A member's first snapshot
+   * is empty and matches any log, so a fallback could succeed and hide the mix-up.
    */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`
@@ -342,8 +348,8 @@ export class DirectoryHistory implements History {
         return
       } catch (error) {
         if (!(error instanceof StorageError)) throw error
-        // Try again, because a running member may have been writing while its log was read. Real
-        // damage fails at the same place in every attempt.
+        // Try again, because a running member may have been writing while its log was read. Give up
+        // if a retry fails at the same place, because that indicates real damage.
         if (next === from && attempt > 1) throw converted(error)
         from = next
       }

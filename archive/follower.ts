@@ -1,6 +1,6 @@
 /**
- * Follows a leader over one connection, as an observer without an id
- * (quorum.md "Discovery and synchronisation"). The follower never accepts an epoch and stores
+ * Follows a leader over one connection, as an observer that has no id in the configuration
+ * (quorum.md "Discovery and synchronisation"). This observer never accepts an epoch and stores
  * nothing, so it has no effect on elections.
  */
 
@@ -59,16 +59,16 @@ export class HistoryBreak extends Error {
  */
 export interface ReceivedTree {
   readonly database: Database
-  /** The time of its last transaction, or 0 if that is unknown. */
+  /** The time of the last transaction in the tree, or 0 if that time is unknown. */
   readonly timeMs: number
 }
 
 export interface FollowerEvents {
   send(packet: QuorumPacket): void
   /**
-   * Delivers the next transaction. The first one follows the end of the timeline, or the tree that
-   * the leader has sent. Until `upToDate` has been called, the transaction may still be
-   * uncommitted. The callee may keep the bytes.
+   * Delivers the next transaction. The first transaction comes right after the end of the archived
+   * timeline, or right after the tree that the leader has sent. Until `upToDate` has been called,
+   * the transaction may still be uncommitted. The callee may keep the bytes.
    */
   transaction(zxid: Zxid, entry: Uint8Array): void
   /** Reports that the leader has a quorum, so everything that it has sent is committed. */
@@ -76,8 +76,8 @@ export interface FollowerEvents {
 }
 
 /**
- * The protocol extensions that the archiver offers. Without `ancestry`, a zkcluster leader sends a
- * whole tree to every unknown learner.
+ * The protocol extensions that the archiver offers. Without `ancestry`, a zkcluster leader would
+ * send the archiver the whole tree, as it does for any unknown learner that lacks this extension.
  */
 const FEATURES = Feature.ancestry | Feature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
@@ -86,8 +86,8 @@ const LEADER_ID_BYTES = 8
 const LEADER = 'the leader'
 
 /**
- * The learner's side of the protocol. Its methods throw HistoryBreak or another error, and the link
- * must then be closed.
+ * Implements the learner's side of the quorum protocol. If a method throws HistoryBreak or any
+ * other error, the caller must close the connection.
  */
 export class ArchiveFollower {
   /** The leader's epoch, or -1 until the leader has answered. */
@@ -104,7 +104,7 @@ export class ArchiveFollower {
    * prove that it has the same history.
    */
   #overlap: Uint8Array | undefined = undefined
-  /** The last transaction on this link. */
+  /** The last transaction that was received on this connection. */
   #previous: Uint8Array | undefined = undefined
   #isByIdentity = false
   /** The features that both the archiver and the leader have. */
@@ -175,11 +175,11 @@ export class ArchiveFollower {
   }
 
   /**
-   * Prepares to check that the leader's history is the one in the archive. Matching zxids aren't
-   * enough, because different histories can use the same zxids. A zkcluster leader proves it by
-   * sending the id of its ensemble. Any other leader is asked to send the last archived transaction
-   * again, so that the two can be compared. If neither is possible, the archiver asks for the whole
-   * tree.
+   * Prepares to check that the leader has the same history as the archive. Matching zxids aren't
+   * enough, because different histories can use the same zxids. A zkcluster leader sends the id of
+   * its ensemble as proof. Any other leader is asked to send the last archived transaction again,
+   * and the archiver compares that with the archived version. If neither check is possible, the
+   * archiver asks for the whole tree.
    */
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)

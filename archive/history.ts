@@ -9,20 +9,27 @@ import type { Target } from './target.ts'
 export interface PastState {
   readonly database: Database
   /**
-   * The time of the last transaction, or of the full copy if none followed it. It is 0 if unknown.
+   * The time of the state's last transaction. If the state is a full copy of the tree without later
+   * transactions, this is the time of that copy. It is 0 if unknown.
    */
   readonly timeMs: number
   readonly timeline: string | undefined
-  /** Where the state came from. It is known only for archives. */
+  /**
+   * The ensemble that the state came from. This is known only if the state was read from an
+   * archive.
+   */
   readonly origin?: Origin | undefined
 }
 
 /** The ensemble that a state came from. */
 export interface Origin {
-  /** A text that names the timeline and its owner. */
+  /**
+   * A description for the user, which names the archive's timeline that the state is from and the
+   * owner of that timeline.
+   */
   readonly text: string
   readonly owner: string | undefined
-  /** The quorum addresses of that ensemble and of its successors. */
+  /** The quorum addresses of the state's ensemble, and of the ensembles that succeeded it. */
   readonly members: readonly string[]
 }
 
@@ -34,8 +41,8 @@ export interface End {
 
 export interface HistoryReader {
   /**
-   * Announces a run of consecutive transactions that follows the zxid `after`. Transactions before
-   * this run may be missing.
+   * Called before each series of consecutive transactions. The series starts after the zxid
+   * `after`. There may be a gap between one series and the next.
    */
   begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */
@@ -50,7 +57,8 @@ export interface History {
   stateAt(target: Target, scope?: Scope): Promise<PastState>
   end(): Promise<End>
   /**
-   * Passes the transactions to the reader, oldest first. Those before `sinceMs` may be left out.
+   * Passes the transactions to `reader`, oldest first. Transactions before `sinceMs` may be left
+   * out.
    */
   read(reader: HistoryReader, sinceMs?: number): Promise<void>
 }

@@ -12,27 +12,27 @@ import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import { follows } from '../node/storage/recovery.ts'
 
 /**
- * A place in the log where the epoch changes. Its `witness` is the first transaction after the
- * change that has a digest.
+ * A place in the log where the epoch changes, between the zxids `after` and `next`. `witness` is
+ * the zxid of the first transaction after the change that has a digest.
  */
 export interface Seam {
   readonly after: Zxid
   readonly next: Zxid
   readonly witness: Zxid
-  /** The znodes that the witness changes. */
+  /** The paths of the znodes that the `witness` transaction changes. */
   readonly paths: readonly string[]
   /**
-   * The leader's digest after the `witness` transaction, minus its digest before the epoch change,
-   * as an unsigned 64-bit number.
+   * How much the leader's tree digest changed between the transactions `after` and `witness`. This
+   * is the later digest minus the earlier one, as an unsigned 64-bit number.
    */
   readonly difference: bigint
 }
 
 /**
- * Whether the zxids show that transactions are missing between `after` and `next`. A snapshot in
- * between is such a sign, because a member that gets a snapshot from its leader never logs the
- * transactions before it. A snapshot at the first zxid of an epoch doesn't count, because that zxid
- * belongs to no transaction.
+ * Checks whether transactions are missing between the consecutive log entries `after` and `next`,
+ * judging only by zxids. A snapshot between the two entries also counts as a gap. The reason is
+ * that a member that gets a snapshot from its leader doesn't log the transactions in it. A snapshot
+ * whose zxid has the counter 0 doesn't count, because no transaction has such a zxid.
  */
 export function isHole(after: Zxid, next: Zxid, snapshots: readonly Zxid[]): boolean {
   if (next === after + 1n) return false
@@ -45,8 +45,8 @@ export function digestOf({ digest }: Txn): bigint | undefined {
 }
 
 /**
- * Collects the places in a transaction log where the epoch changes, and where the digests can be
- * used to check for missing transactions.
+ * Collects the epoch changes in a transaction log at which digests are available to check for
+ * missing transactions.
  */
 export class SeamFinder {
   readonly seams: Seam[] = []

@@ -3,8 +3,9 @@ import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'
 /**
- * The folder of the owner records. The records are kept apart from the timelines, so that an
- * archiver can notice a new owner with a single list request.
+ * The folder of the `OwnerRecord`s, which say who owns each timeline. They are stored outside the
+ * timelines' folders, so that one list request tells an archiver whether the archive has a new
+ * owner.
  */
 export const OWNERS = 'owners/'
 
@@ -13,7 +14,7 @@ export interface Copy {
   readonly kind: 'copy'
   readonly timeline: string
   readonly zxid: Zxid
-  /** The time of the copy. It contains no transaction with a later time. */
+  /** The time of the copy. No transaction in the copy has a later time. */
   readonly timeMs: number
 }
 
@@ -23,11 +24,11 @@ export interface Segment {
   readonly timeline: string
   readonly after: Zxid
   readonly last: Zxid
-  /** The latest time of its transactions. */
+  /** The latest time of any transaction in the segment. */
   readonly timeMs: number
 }
 
-/** A mark records that there was no transaction after `zxid` until `timeMs`. */
+/** A mark records an idle period: up to the time `timeMs`, no transaction followed `zxid`. */
 export interface Mark {
   readonly kind: 'mark'
   readonly timeline: string
@@ -35,7 +36,10 @@ export interface Mark {
   readonly timeMs: number
 }
 
-/** The snapshot of a copy. It is valid only together with its manifest. */
+/**
+ * The object that holds the snapshot of a `Copy`. It is valid only together with that copy's
+ * manifest.
+ */
 export type CopyData = Omit<Copy, 'kind'> & { readonly kind: 'data' }
 
 export interface Header {
@@ -44,8 +48,8 @@ export interface Header {
 }
 
 /**
- * A second copy of a timeline's header. It can be added to an existing timeline, and survives the
- * loss of the timeline's folder.
+ * A duplicate of a timeline's header, which is stored in `OWNERS`. It can be added for an existing
+ * timeline, and survives the loss of the timeline's folder.
  */
 export interface OwnerRecord {
   readonly kind: 'owner'
@@ -55,8 +59,8 @@ export interface OwnerRecord {
 export type Named = OwnerRecord | Header | Copy | CopyData | Segment | Mark
 
 /**
- * Creates the name of a timeline. The time in it is only for human readers, and `random` has 31
- * bits.
+ * Creates a timeline's name. The time in the name is only for human readers. `random` must fit into
+ * 31 bits.
  */
 export function timelineName(wallMs: number, random: number): string {
   const time = new Date(wallMs).toISOString().replace(/[-:]|\.\d+/g, '')

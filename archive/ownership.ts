@@ -14,41 +14,42 @@ export interface Claimant {
    */
   readonly owner?: string | undefined
   /**
-   * Takes the archive over from another ensemble. The value is the name of that ensemble's last
-   * timeline. The option works only once, because after the take-over that timeline is no longer
-   * the last.
+   * Makes the archiver take over the archive from another ensemble. The value is the name of that
+   * ensemble's last timeline. After the take-over, that timeline is no longer the last one, so the
+   * same value can't cause a second take-over.
    */
   readonly takeOver?: string | undefined
 }
 
 /** What a leader says about its ensemble. */
 export interface EnsembleIdentity {
-  /** The ensemble's quorum addresses, in the format of a header. */
+  /** The ensemble's quorum addresses, separated by commas as in a timeline's header. */
   readonly members: string
   /** The ensemble's id. Apache's ensembles have none. */
   readonly ensemble: string | undefined
   readonly epoch: number
 }
 
-/** How a new timeline would enter the archive. */
+/** How a new timeline would relate to the timelines that are already in the archive. */
 export type TimelineEntry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
   /**
-   * The new timeline may become the successor of `parent`. The ensemble's tree must first show that
-   * its data comes from `parent`, or from one of the timelines before `parent`.
+   * The new timeline may become the successor of `parent`. Before that, the ensemble's tree must be
+   * checked to confirm that its data comes from `parent` or from a predecessor of `parent`.
    */
   | { readonly kind: 'successor'; readonly parent: Timeline }
 
 /**
- * We assume that at most this many leader elections happen while nothing is being archived. If the
- * epoch has risen by more, the ensemble must have been restored. A restore causes such a jump
- * because it sets the epoch from the current time in seconds.
+ * We assume that at most this many leader elections happen during a pause in archiving. If the
+ * ensemble's epoch has risen by more, the ensemble must have been restored from a backup. A restore
+ * causes such a jump, because it derives the new epoch from the current time in seconds.
  */
 const ELECTIONS_MAX = 100
 /**
- * The tolerance for comparing times. It covers the skew of synchronised clocks, and the rounding of
- * an epoch to whole seconds.
+ * The tolerance for comparing the time of a restore with the times in the archive. Even
+ * synchronised clocks differ a little. And the time of a restore is derived from the restored
+ * ensemble's epoch, so it is rounded to whole seconds.
  */
 const OVERLAP_TOLERATED_MS = 5000
 
@@ -57,8 +58,9 @@ export function hasIdentity({ header }: Timeline, { ensemble }: EnsembleIdentity
 }
 
 /**
- * Whether the ensemble seems to have written the timeline. Without ensemble ids this is only a
- * guess, which the transactions or the tree must confirm.
+ * Checks whether the ensemble seems to have written the timeline. If the ensemble or the timeline
+ * has no ensemble id, the result is only a guess from their epochs. The caller must then confirm it
+ * from the ensemble's transactions or its tree.
  */
 export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): boolean {
   if (identity.ensemble !== undefined && timeline.header?.ensemble !== undefined) {
@@ -69,9 +71,9 @@ export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): 
 }
 
 /**
- * Whether the ensemble that wrote the timeline shares no address with `members`. This is how an
- * ensemble that runs on cloned disks is recognised, since it has the same ensemble id and zxids as
- * the original.
+ * Whether the ensemble that wrote the timeline has no address in common with `members`. This
+ * detects an ensemble that runs on cloned disks. Such a clone has the same ensemble id and zxids as
+ * the original, so only its addresses differ.
  */
 export function isElsewhere({ header }: Timeline, members: string): boolean {
   return header?.members?.split(',').every(each => !members.split(',').includes(each)) ?? false
@@ -86,8 +88,8 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
 }
 
 /**
- * Returns the timeline that the archiver tries to continue. Until a leader has answered, the
- * archiver knows only the members' addresses.
+ * Returns the timeline that the archiver should try to continue. `known` is the ensemble's
+ * identity, or just the members' addresses if no leader has answered yet.
  */
 export function ownTimeline(
   catalog: Catalog,
@@ -95,8 +97,9 @@ export function ownTimeline(
   known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
-  // Consider only the last timeline of each history. If the ensemble matches only an earlier
-  // timeline, the history has continued without it, so it must not append to that timeline.
+  // Consider only the last timeline of each history. If this ensemble matches only an earlier
+  // timeline, a later timeline already continues that history with other data. This ensemble's
+  // archiver must then not append to the earlier timeline.
   const open = catalog.timelines.filter(
     each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
   )
@@ -125,9 +128,9 @@ export function entryOf(
 }
 
 /**
- * Whether the ensemble of `parent` kept serving after this one was restored. If so, this ensemble
- * is a copy of a live ensemble rather than its successor. That holds even if the original's
- * archiver is down at the moment.
+ * Checks whether the ensemble that wrote the timeline `parent` kept serving after the ensemble
+ * described by `identity` was restored. If so, the restored ensemble is a copy of a live ensemble,
+ * and not its successor. This is true even if the live ensemble's archiver is down at the moment.
  */
 export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
@@ -156,7 +159,7 @@ export function refusalText(
   owned: Timeline,
   reason: string,
 ): string {
-  // Suggest a timeline without a successor in the message, because only such a timeline can be
+  // The message must suggest a timeline that has no successor, because only such a timeline can be
   // taken over.
   const heads = headsOf(timelines)
   const head = heads.includes(owned) ? owned : (heads.at(-1) ?? owned)
@@ -170,12 +173,12 @@ function endsOf(ends: Iterable<readonly [string, Zxid]>): Record<string, string>
   return Object.fromEntries(Array.from(ends, ([name, end]) => [name, hex(end)]))
 }
 
-/** The part of a header that relates its timeline to the others. */
+/** The fields of a timeline's header that say how it relates to the other timelines. */
 export type TimelinePlacement = Omit<HeaderFields, 'began'>
 
 /**
- * Returns the placement of a timeline that follows `parent`. `isGap` says that it continues the
- * same history.
+ * Returns the header fields for a timeline that follows `parent`. `isGap` is true if the new
+ * timeline continues the same history as `parent`, after a gap.
  */
 export function placeAfter(
   { timelines }: Catalog,
@@ -184,8 +187,8 @@ export function placeAfter(
 ): TimelinePlacement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
-  // If the parent's objects were deleted, the only known time is the start time in its record, and
-  // everything after that time is lost.
+  // `time` is the end of the parent timeline. If the parent's objects were deleted, everything that
+  // it archived is lost, and no end time is known. Use the start time from its header in that case.
   const time = untilMs === 0 && parent.header ? parent.header.began : timeText(untilMs)
   return {
     cause: isGap ? 'gap' : 'other-history',
@@ -193,16 +196,16 @@ export function placeAfter(
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
     follows: endsOf(timelinesInLine(timelines, parent).map(({ name, end }) => [name, end])),
-    // List the replaced timelines again, because the timeline that first recorded the take-over may
-    // expire before they do.
+    // Repeat the names of the timelines that an earlier take-over has replaced. The timeline that
+    // first recorded those names may expire before the replaced timelines do.
     replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
   }
 }
 
 /**
- * Returns the placement of a timeline that takes the archive over and replaces all existing
- * timelines. `own` is an earlier timeline of the same ensemble. Of the replaced timelines, only
- * `own` and its predecessors are still deleted when they expire.
+ * Returns the header fields for a new timeline that takes over the archive and replaces all
+ * existing timelines. `own` is an earlier timeline of the same ensemble, if there is one. `own` and
+ * its predecessors will still be deleted when they expire. The other replaced timelines are kept.
  */
 export function placeInstead(
   catalog: Catalog,
@@ -216,8 +219,8 @@ export function placeInstead(
 }
 
 /**
- * Returns the owner record for an existing timeline that this archiver continues. The timeline may
- * not have had an owner record before.
+ * Returns the content of the `OwnerRecord` to write when this archiver continues an existing
+ * timeline. The timeline needn't have had an owner record before.
  */
 export function adopted(
   timeline: Timeline,
@@ -231,8 +234,8 @@ export function adopted(
 }
 
 /**
- * Whether the archiver must stop writing this timeline, because a user has taken the archive over
- * or another archiver has begun a later timeline.
+ * Whether the archiver must stop writing this timeline. It must stop if a user has taken over the
+ * archive, or if another archiver has begun a later timeline.
  */
 export function mustLeave({ timelines }: Catalog, name: string, claimant: Claimant): boolean {
   if (replacementOf(timelines, name) !== undefined) return true
@@ -244,8 +247,8 @@ export function mustLeave({ timelines }: Catalog, name: string, claimant: Claima
 export interface Fork {
   readonly message: string
   /**
-   * False if none of the other timelines has an owner record. They were then written by an older
-   * version, and their ensembles may have stopped long ago.
+   * True if at least one of the other timelines has an `OwnerRecord`. Timelines without one were
+   * written by an older version of the archiver, and their ensembles may have stopped long ago.
    */
   readonly isContested: boolean
 }

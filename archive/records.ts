@@ -12,57 +12,64 @@ import { timeText } from './target.ts'
 const FORMAT = 1
 
 /**
- * Why a timeline began. With `first`, the archive was empty. With `gap`, the leader no longer had
- * the transactions that followed the parent. With `other-history`, the ensemble was newly created,
- * restored or recovered.
+ * Why a timeline began:
+ * - `first`: the archive was empty.
+ * - `gap`: the leader no longer had the transactions that followed the parent timeline.
+ * - `other-history`: the ensemble was newly created, restored or recovered.
  */
 export type Cause = 'first' | 'gap' | 'other-history'
 
 export interface HeaderFields {
   readonly cause: Cause
-  /** The time of its first copy. */
+  /** The time of the timeline's first full copy of the tree. */
   readonly began: string
   /** The identity of the ensemble. Apache's ensembles have none. */
   readonly ensemble?: string | undefined
-  /** The timeline that the archiver could not continue, and its end. */
+  /**
+   * The earlier timeline that the archiver could not continue, with the zxid and time at which it
+   * ended.
+   */
   readonly parent?:
     | { readonly timeline: string; readonly zxid: string; readonly time: string }
     | undefined
   /**
-   * The zxid of its first copy. Archivers that predate owner records wrote neither this field nor
-   * the following ones.
+   * The zxid of the timeline's first full copy of the tree. This field and the following ones are
+   * missing if an older archiver, which wrote no owner records, began the timeline.
    */
   readonly firstZxid?: string | undefined
   readonly owner?: string | undefined
   /** The ensemble's quorum addresses. */
   readonly members?: string | undefined
   /**
-   * The archiver's upload interval. From it, another archiver works out how long this one must be
-   * silent before it counts as stopped.
+   * The archiver's upload interval. Other archivers use it to work out how long this archiver must
+   * be silent before they consider it stopped.
    */
   readonly intervalMs?: number | undefined
   /**
-   * The retention that this timeline's archiver has promised. The archivers of later timelines must
-   * honour it too.
+   * How long this timeline's archiver has promised to keep backups. The archivers of later
+   * timelines must keep that promise too.
    */
   readonly retentionMs?: number | undefined
   /**
-   * A shorter retention that an archiver has proposed. Another archiver that needs a longer one
-   * removes the proposal.
+   * A shorter retention that an archiver has proposed. If another archiver needs a longer
+   * retention, it removes the proposal.
    */
   readonly proposedRetentionMs?: number | undefined
   /**
-   * The time of the timeline's oldest copy at the moment when `retentionMs` was set. If this field
-   * is absent, `began` is used instead.
+   * The time of the oldest backup that the timeline still had when `retentionMs` was set. If this
+   * field is absent, `began` is used instead.
    */
   readonly keptFrom?: string | undefined
   /** `generation`, `history` and `follows` are explained at the type `Descent`. */
   readonly generation?: number | undefined
   readonly history?: string | undefined
   readonly follows?: Readonly<Record<string, string>> | undefined
-  /** Timelines that a take-over has ended. */
+  /**
+   * The names of the timelines that this timeline replaced. A timeline replaces others when a user
+   * lets an ensemble take over the archive.
+   */
   readonly replaces?: readonly string[] | undefined
-  /** Set while the first copy may not have been stored yet. */
+  /** True as long as the timeline's first full copy of the tree isn't known to be stored. */
   readonly pending?: true | undefined
 }
 
@@ -80,13 +87,14 @@ export interface SegmentFields {
   /** The checksum of the transaction log that follows this record in the segment. */
   readonly sha256: string
   /**
-   * The checksum of the transaction just before the segment (`after`). It is absent if the segment
-   * follows a full copy.
+   * The checksum of the last transaction before the segment. It is absent if the segment directly
+   * follows a full copy of the tree.
    */
   readonly afterSha256?: string | undefined
   /**
-   * The checksum of only the header of the transaction before the segment. Apache may encode a
-   * transaction's body differently later, but never its header. Absent before version 0.3.0.
+   * Like `afterSha256`, but covers only the transaction's header. Apache may later encode the same
+   * transaction with a different body, but never with a different header. Versions before 0.3.0
+   * didn't write this field.
    */
   readonly afterHeaderSha256?: string | undefined
 }
@@ -102,8 +110,8 @@ interface FieldsOf {
 type Recorded = OwnerRecord | Header | Copy | Segment | Mark
 
 /**
- * Returns the fields that repeat an object's name in its record, so that a renamed or copied object
- * is noticed.
+ * Returns the parts of an object's name as fields. The object's record stores these fields, so that
+ * a reader notices if the object has been renamed or copied.
  */
 function identityOf(named: Recorded): Readonly<Record<string, string>> {
   const { kind, timeline } = named
@@ -122,8 +130,8 @@ export function encodeRecord<T extends Recorded>(
   fields: FieldsOf[T['kind']],
 ): Uint8Array {
   const identity = { format: FORMAT, ...identityOf(named) }
-  // Spread the identity again at the end, because `fields` may be copied from another record and
-  // still carry that record's identity.
+  // Spread `identity` a second time, because `fields` may have been copied from another record and
+  // may still contain that record's identity.
   return utf8Bytes(`${JSON.stringify({ ...identity, ...fields, ...identity })}\n`)
 }
 

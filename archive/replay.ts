@@ -46,14 +46,17 @@ export function txnAt(bytes: Uint8Array, start: number, end: number, place: stri
 }
 
 /**
- * Replays transactions up to a target. Its methods throw ArchiveError, and their `place` says where
- * the transactions came from.
+ * Replays transactions up to a target. The methods throw ArchiveError. Their parameter `place` says
+ * where the transactions came from, for the error message.
  */
 export class Replay {
   readonly database: Database
   /** The time of the last applied transaction, or 0 if there is none. */
   timeMs = 0
-  /** The first transaction beyond the target, once it was seen. */
+  /**
+   * The zxid of the first transaction after the target. It is undefined until the replay reaches
+   * that transaction.
+   */
   next: Zxid | undefined = undefined
   nextMs = 0
   readonly #target: Target
@@ -95,15 +98,16 @@ export class Replay {
     }
     this.#scope.apply(database, txn)
     this.timeMs = timeMs
-    // Keep the previous digest for a write that the leader refused. Such a transaction has no
-    // digest of its own, and doesn't change the tree.
+    // An error transaction stands for a write that the leader refused. It has no digest and doesn't
+    // change the tree, so the previous transaction's digest still applies.
     if (txn.body.type !== OpCode.error) this.#expected = txn.digest
     return true
   }
 
   /**
-   * Compares the tree with the leader's digest. Call it only when the tree is exact, because a
-   * fuzzy tree contains parts of later transactions.
+   * Compares the tree's digest with the digest that the leader stored in the last replayed
+   * transaction. A fuzzy snapshot may contain parts of transactions after its zxid. So if the tree
+   * comes from one, call this only after those transactions have been replayed.
    */
   compareDigest(place: string): void {
     if (!this.#scope.isWhole || this.#expected?.version !== DIGEST_VERSION) return

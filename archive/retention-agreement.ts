@@ -11,7 +11,9 @@ import type { HeaderFields } from './records.ts'
 import { oldestCopyMs } from './retention.ts'
 import { timeText } from './target.ts'
 
-/** The fields of an owner record that concern retention. */
+/**
+ * The retention settings that are stored in a timeline's `OwnerRecord` (archive.md "Retention").
+ */
 export interface RetentionTerms {
   readonly retentionMs: number
   readonly keptFrom: string | undefined
@@ -19,15 +21,15 @@ export interface RetentionTerms {
 }
 
 /**
- * For how many checks a proposal for a shorter retention must remain in the owner record before it
- * takes effect. An archiver that objects removes the proposal at its next check, but a full copy
- * may delay that check.
+ * A shorter retention takes effect only after its proposal has stayed in the owner record for this
+ * many check intervals. An archiver that objects removes the proposal at its next check of the
+ * backup store. That check may be late if the archiver is making a full backup.
  */
 const PROPOSAL_CHECKS = 5
 
 /**
- * Returns the terms for a new timeline. `before` is the record of the timeline that it continues
- * after a gap.
+ * Returns the retention terms for a new timeline. If the new timeline continues an earlier one
+ * after a gap in the transactions, `before` is the earlier timeline's record.
  */
 export function firstTerms(wantedMs: number, before: HeaderFields | undefined): RetentionTerms {
   const retentionMs = Math.max(wantedMs, before?.retentionMs ?? 0)
@@ -42,9 +44,9 @@ export function hasTerms(record: HeaderFields | undefined, terms: RetentionTerms
 }
 
 /**
- * One archiver's part in agreeing on the retention. It proposes a shorter retention only once. If
- * it proposed again after an objection, backups would be deleted as soon as the objecting archiver
- * happened to be down.
+ * Negotiates the retention on behalf of one archiver. The archiver doesn't repeat its proposal for
+ * a shorter retention after another archiver has objected. Otherwise, backups would be deleted as
+ * soon as the objecting archiver happened to be down.
  */
 export class RetentionAgreement {
   readonly #wantedMs: number
@@ -67,7 +69,9 @@ export class RetentionAgreement {
     return this.#terms?.proposedRetentionMs === this.#wantedMs
   }
 
-  /** Explains why this archiver's retention isn't the one in force. */
+  /**
+   * A warning if the retention in force differs from the one that this archiver is configured with.
+   */
   get warning(): string | undefined {
     const retentionMs = this.#terms?.retentionMs ?? this.#wantedMs
     if (retentionMs === this.#wantedMs) return undefined
@@ -89,17 +93,18 @@ export class RetentionAgreement {
   ): RetentionTerms {
     const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
-    // Until the proposal has been stored, act as if it had been, so that its waiting time runs. A
-    // full store rejects that write, and a user could otherwise never free space in it by
-    // shortening the retention.
+    // Start counting the wait for objections even if our proposal for a shorter retention hasn't
+    // been stored yet. A backup store that has run out of space rejects that write. If we waited
+    // for the write, a user could never free space by shortening the retention.
     const proposedMs = this.#hasWritten ? foundMs && Math.max(foundMs, wantedMs) : wantedMs
     const proposedRetentionMs = retentionMs > wantedMs ? proposedMs : undefined
     const passedMs = Math.min(nowMs - (this.#checkedMs ?? nowMs), this.#checkMs)
     this.#checkedMs = nowMs
     this.#waitedMs = proposedRetentionMs === wantedMs ? this.#waitedMs + passedMs : 0
     const isChanged = retentionMs < wantedMs || this.#waitedMs >= PROPOSAL_CHECKS * this.#checkMs
-    // Move `keptFrom` forward, so that copies deleted under a shorter retention aren't reported as
-    // lost.
+    // When the retention changes, set `keptFrom` to the time of the oldest remaining backup. No
+    // older backups are expected after that. Otherwise a longer retention would make backups that
+    // had already expired look lost.
     const oldest = timeText((timeline && oldestCopyMs(timeline)) ?? 0)
     this.#terms = isChanged
       ? { retentionMs: wantedMs, keptFrom: oldest, proposedRetentionMs: undefined }
@@ -107,7 +112,9 @@ export class RetentionAgreement {
     return this.#terms
   }
 
-  /** Records that the last terms have been stored, so that other archivers can see them. */
+  /**
+   * Records that the result of the last `update` has been stored, where other archivers can see it.
+   */
   onWritten(): void {
     if (!this.#hasWritten) this.#waitedMs = 0
     this.#hasWritten = true

@@ -20,7 +20,8 @@ export interface Base {
 
 export interface Expiry {
   /**
-   * The new first copies. Their chains must be verified by a restore before anything is deleted.
+   * The full copies that will be the oldest ones in their timelines after the deletion. Before
+   * anything is deleted, each of these copies must pass a test restore.
    */
   readonly bases: readonly Base[]
   /** The keys to delete, in groups that must be deleted one after the other. */
@@ -37,10 +38,12 @@ type Since = (timeline: Timeline) => number
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * Returns the longest retention that was promised for this timeline. The promise of the timeline's
- * own history always counts. So does that of each history which succeeds it, unless that history is
- * `own`. Each history's promise is read from its last timeline, because changes of the retention
- * are recorded only there.
+ * Returns the longest retention period that archivers have recorded for this timeline.
+ *
+ * Timelines are grouped by their history id (see `Descent`). The retention of the timeline's own
+ * history counts. So does that of every other history that continues the timeline, except for the
+ * history with the id `own`. Each history's retention is read from its last timeline, because
+ * changes are recorded only there.
  */
 export function promisedMs(
   { timelines }: Catalog,
@@ -59,9 +62,9 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
 }
 
 /**
- * Returns a message if the oldest backups of the newest timeline (`head`) are missing although they
- * haven't expired. Pruning always leaves one copy from before the retention window, so if there is
- * no such copy, something other than the archiver has deleted it.
+ * Returns a message if the oldest backups of the newest timeline (`head`) have disappeared before
+ * they expired. The archiver never deletes the last full copy from before the retention window. So
+ * if the timeline is old enough to have such a copy but has none, something else has deleted it.
  */
 export function lostBeginning(
   head: Timeline,
@@ -79,8 +82,9 @@ export function lostBeginning(
 }
 
 /**
- * The order in which the kinds of objects are deleted. With this order, an interrupted deletion
- * never leaves a copy without its segments, or an object without its owner record.
+ * The order in which the kinds of objects are deleted. Even if the deletion is interrupted, this
+ * order never leaves a full copy without its segments, or an object without its timeline's owner
+ * record.
  */
 const ROUNDS: readonly (readonly Named['kind'][])[] = [
   ['copy'],
@@ -90,9 +94,10 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
 ]
 
 /**
- * Returns what the archiver of `own` may delete, so that every moment of each window stays
- * restorable. `isSound` is false for a copy whose chain is known to be damaged. As a safeguard, it
- * throws InvariantError if deleting the result would make such a moment unrestorable.
+ * Returns the objects that the archiver of the timeline `own` may delete. After the deletion, every
+ * moment within a timeline's retention period must still be restorable. As a safeguard, this
+ * function verifies that, and throws InvariantError if it isn't so. `isSound` must return false for
+ * a full copy if the copy or its log segments are known to be damaged.
  */
 export function expiryOf(
   catalog: Catalog,
@@ -118,7 +123,8 @@ export function expiryOf(
     if (objects.length > 0) bases.add(base)
     return objects
   })
-  // An archiver that was killed during its first copy leaves records without data.
+  // Also delete timelines that were abandoned. If an archiver is killed while it makes its first
+  // full copy, it leaves a timeline with metadata but no backup.
   const abandoned = catalog.unfinished
     .filter(each => each.writtenMs < since(own) && each.header?.owner === own.header?.owner)
     .flatMap(({ objects }) => objects)
@@ -130,7 +136,10 @@ export function expiryOf(
   return expiry
 }
 
-/** Returns the latest time at which the copy's timeline can have begun, by the store's clock. */
+/**
+ * Returns the latest time at which the timeline of `copy` can have begun. This is the upload time
+ * of the timeline's header or of `copy`, whichever is earlier.
+ */
 function beganMs(catalog: Catalog, copy: Copy): number {
   const header = { kind: 'header', timeline: copy.timeline } as const
   return Math.min(writtenMs(catalog, header), writtenMs(catalog, copy))
@@ -141,8 +150,9 @@ function writtenMs({ listed }: Catalog, named: Named): number {
 }
 
 /**
- * Returns the timeline `own`, its predecessors, and the other timelines of its history.
- * Predecessors from which another history also descends are left out.
+ * Returns the timelines in which the archiver of `own` may delete objects. They are `own` itself,
+ * its predecessors, and the other timelines with the same history id. Except for `own`, a timeline
+ * is left out if a different history also continues from it.
  */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)
@@ -151,8 +161,9 @@ function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
 }
 
 /**
- * Returns the last undamaged copy that is older than the retention window, according to both the
- * time in its name and the store's clock.
+ * Returns the timeline's newest undamaged full copy that is no newer than `sinceMs`, the start of
+ * the retention window. The condition applies both to the time in the copy's name and to its upload
+ * time in the store.
  */
 function baseOf(
   catalog: Catalog,
@@ -179,8 +190,8 @@ function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): 
 }
 
 /**
- * Asserts that the deletion leaves every window restorable, by comparing the archive with what
- * would remain of it.
+ * Asserts that every moment in the retention windows can still be restored after the deletion. It
+ * compares the current archive with what would remain of it.
  */
 function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: Expiry): void {
   const gone = new Set(expiry.rounds.flat())

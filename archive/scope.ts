@@ -11,7 +11,7 @@ import type { Database } from '../node/tree/database.ts'
 export type Depth = 'znode' | 'children' | 'subtree'
 
 const CHECKED_EVERY_BYTES: number = 1 << 20
-/** The approximate memory of a znode or a transaction, in addition to its value. */
+/** The approximate memory overhead of a znode or a transaction, not counting its data. */
 const RECORD_BYTES = 256
 
 const CREATES: ReadonlySet<number> = new Set([
@@ -64,11 +64,11 @@ export class Scope {
       this.#uncheckedBytes += RECORD_BYTES
       if (!('znode' in body)) return
       this.#uncheckedBytes += body.znode.dataLength
-      // Check `node` too, because in a failed multi, the operations before the failing one have no
-      // error but create no znode.
+      // `node` is negative if no znode was created. That can happen without an error: in a failed
+      // multi, the operations before the failing one report success but have no effect.
       if (this.isWhole || err !== ErrorCode.ok || node < 0 || !CREATES.has(body.type)) return
-      // Drop a new znode that is outside the scope. Its creation has already updated the parent's
-      // counters.
+      // Delete a new znode that is outside the scope. It had to be created first, so that its
+      // parent's counters are updated.
       if (!this.#holds(body.path)) database.tree.delete(node)
     })
     if (!this.#isCheckDue()) return

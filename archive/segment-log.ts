@@ -25,7 +25,7 @@ export function typeOf(entry: Uint8Array): number {
 /** Collects the transactions of the next segment. */
 export class SegmentLog {
   count = 0
-  /** The zxid before the last transaction. */
+  /** The zxid of the transaction before the last one. */
   beforeLast: Zxid
   last: Zxid
   /** The latest time of any transaction. */
@@ -66,8 +66,8 @@ export class SegmentLog {
 }
 
 /**
- * Calls `visit` with the byte range of each entry, until it returns false. The caller has checked
- * the SHA-256 of the log, so the checksums of its records are not read.
+ * Calls `visit` with the byte range of each entry, until `visit` returns false. The checksums of
+ * the records are ignored, because the caller has already checked the SHA-256 of the whole log.
  */
 export function visitEntries(
   log: Uint8Array,

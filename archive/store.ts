@@ -25,8 +25,8 @@ export interface Store {
   /** `s3://bucket/prefix` or a folder, without a slash at the end. */
   readonly location: string
   /**
-   * Lists the objects below a prefix that ends with a slash, in any order. Keys that do not sort
-   * after `after` may be left out.
+   * Lists the objects below `prefix`, in any order. The prefix must end with a slash. If `after` is
+   * given, keys that sort before it or are equal to it may be left out.
    */
   list(prefix: string, after?: string): Promise<readonly Listed[]>
   /** Reads an object. If it is missing or in cold storage, the error has the kind `damaged`. */

@@ -10,7 +10,7 @@ export { parseDuration }
 
 export type Target =
   | { readonly kind: 'newest' }
-  /** The state just before the first transaction with a later time. */
+  /** The state just before the first transaction whose time is later than `timeMs`. */
   | { readonly kind: 'time'; readonly timeMs: number }
   /** The state just after a transaction (`zxid`), or just before it (`before`). */
   | {

@@ -60,9 +60,9 @@ const ZONE = String.raw`(?:(?:UTC|GMT)?${OFFSET}(?: [A-Z]{3,5})?|(?<zone>[A-Z]{1
 const FORMS: readonly RegExp[] = [
   // ISO 8601
   String.raw`${YEAR}[-/]?(?<month>\d\d)[-/]?(?<day>\d\d)[T ]${CLOCK} ?${ZONE}`,
-  // Mail, HTTP and `kubectl describe`
+  // The format of email headers, HTTP headers and `kubectl describe`.
   `${WEEKDAY}${DAY} ${MONTH} ${YEAR} ${CLOCK} ${ZONE}`,
-  // `date` and `zk stat`
+  // The formats that `date` and `zk stat` print.
   `${WEEKDAY}${MONTH} ${DAY} ${CLOCK} ${ZONE} ${YEAR}`,
   `${WEEKDAY}${DAY} ${MONTH} ${CLOCK} ${ZONE} ${YEAR}`,
   // git

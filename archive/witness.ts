@@ -9,23 +9,22 @@ import type { TreeTarget } from '../node/storage/tree-stream.ts'
 import { Field } from '../node/tree/columns.ts'
 import type { Database } from '../node/tree/database.ts'
 
-/** The transaction that wrote a znode. */
+/** Identifies the transaction that wrote a znode. */
 export interface Witness {
   readonly zxid: Zxid
   readonly timeMs: number
 }
 
 /**
- * Finds the tree's witness. Returns undefined if no client has left a persistent znode or value in
- * it.
+ * Finds the tree's witness, which is the transaction that wrote its oldest persistent znode.
+ * Returns undefined if the tree holds no persistent znode or value that a client has written.
  */
 export function witnessOf({ tree }: Database): Witness | undefined {
   const config = tree.find(CONFIG_PATH)
   let oldest: Witness | undefined
   for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
     if (id === config || tree.owner(id) !== 0n) continue
-    // The root isn't created by a transaction, so for the root, use the transaction that last set
-    // its data.
+    // No transaction creates the root. So for the root, use the transaction that last set its data.
     const created = tree.long(id, Field.czxid)
     const at = zxid(created > 0n ? created : tree.long(id, Field.mzxid))
     if (at <= 0n || (oldest !== undefined && oldest.zxid <= at)) continue
@@ -36,17 +35,20 @@ export function witnessOf({ tree }: Database): Witness | undefined {
 }
 
 /**
- * Returns how many children of the root were ever deleted. This number survives even if the tree
- * was emptied.
+ * Returns how many children of the root were ever deleted. The root's Stat still shows this number
+ * after all user znodes have been deleted.
  */
 export function topDeletions({ tree }: Database): number {
   const { cversion, numChildren } = tree.stat(tree.find('/'))
-  // `cversion` counts both creations and deletions. In a new tree, whose only child is /zookeeper,
-  // it is -1.
+  // `cversion` counts both creations and deletions of children. The `+ 2` makes the result 0 for a
+  // new tree, whose root has a `cversion` of -1 and one child, /zookeeper.
   return (cversion - numChildren + 2) / 2
 }
 
-/** Searches a snapshot (disk.md "Snapshot layout") without building its tree. */
+/**
+ * Returns a `TreeTarget` that searches a snapshot (disk.md "Snapshot layout") without building the
+ * tree. It calls `onFound` for each znode that the witness transaction created or last modified.
+ */
 export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void): TreeTarget {
   return {
     session: () => {},

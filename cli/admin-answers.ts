@@ -1,4 +1,6 @@
-/** The state of a member, as its AdminServer reports it, in the terms of `srvr`. */
+/**
+ * Reads a member's role and zxid from the answers of its AdminServer, as a substitute for `srvr`.
+ */
 import { type AdminAnswers, monitorMode, readZabState } from '../lib/wire/admin-answers.ts'
 
 /**

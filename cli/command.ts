@@ -15,7 +15,7 @@ export interface CommandArgs {
 /** The text of a file. Each call reads it again from the beginning. */
 export type FileText = () => AsyncIterable<string> | Iterable<string>
 
-/** The environment of a command. */
+/** Everything that a command can use: the client, the terminal and files. */
 export interface World extends Job {
   /** True if the program runs as zkCli.sh. */
   readonly isClassic: boolean
@@ -29,7 +29,8 @@ export interface World extends Job {
   /** Prints the events of a watch. */
   readonly watch: Watcher
   /**
-   * Prints an event that doesn't come from a watch. `type` is the name that zkCli.sh uses for it.
+   * Prints a line that looks like a watch event, such as the one for a removed watch. `type` is the
+   * name of the event type in zkCli.sh.
    */
   readonly printEvent: (type: string, path: string) => void
   /** Formats a time like `java.util.Date`. */

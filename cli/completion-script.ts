@@ -6,7 +6,10 @@ import { type Form, spelledOptions } from './help.ts'
 
 export const SHELLS = ['bash', 'zsh'] as const
 
-/** Returns the script for a shell. `program` has the options that come before the command. */
+/**
+ * Returns the completion script for a shell. `program` describes the options that are given before
+ * the command name.
+ */
 export function completionScript(
   shell: (typeof SHELLS)[number],
   program: Form,

@@ -16,9 +16,9 @@ import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
 /**
- * The default for `--counters`, which limits by how much a copy may raise a znode's sequence
- * counter. Raising a counter by 1 takes one create and one delete, so raising it by this much takes
- * minutes.
+ * The default for the option `--counters`. A copy advances a znode's sequence counter to match the
+ * source, but only if that needs at most this many steps. Each step takes one create and one
+ * delete, so this many steps take minutes.
  */
 export const STEPS_MAX = '10000000'
 
@@ -61,7 +61,7 @@ interface Place {
   /** The servers of another ensemble, or undefined for this one. */
   readonly servers: string | undefined
   readonly path: string
-  /** True if the user has named only servers, without a path. */
+  /** True if the user gave only `host:port` addresses, without a path. */
   readonly isBare: boolean
 }
 
@@ -86,9 +86,9 @@ function checked(path: string): string {
 }
 
 /**
- * Refuses a copy that would put the source's children directly into `/`. That is probably a
- * mistake: in `zk cp`, the second path is the path of the copy itself, whereas the Unix `cp` treats
- * it as the folder to copy into.
+ * Refuses a copy that would put the source's children directly into `/`, because that is probably a
+ * mistake. With the Unix `cp`, `cp /app /` would copy `app` into `/`. With `zk cp`, the second path
+ * is the path of the copy itself, so `/` would become the copy of `/app`.
  */
 function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return

@@ -10,7 +10,10 @@ import { tableOf } from './table.ts'
 
 export interface SubtreeSize {
   readonly znodes: number
-  /** The size of paths and values, counted like the metric `approximate_data_size`. */
+  /**
+   * The total size of the paths and values, counted in the same way as the metric
+   * `approximate_data_size`.
+   */
   readonly bytes: number
   /** Bytes that a member needs for the znodes, their paths, values and ACLs. */
   readonly memory: number
@@ -47,16 +50,17 @@ const MOSTLY = 0.9
 const PATH_MAX_LENGTH = 300
 
 /**
- * The table row that currently stands for a subtree. It isn't final, because the table may list an
- * ancestor of the subtree instead.
+ * A row that may represent a subtree in the table of largest subtrees. Whether the row is listed is
+ * decided later, because the table may list an ancestor of the subtree instead.
  */
 interface Candidate {
   readonly row: Row
   /** The size of the whole subtree. */
   readonly size: number
   /**
-   * True if the size is spread over a long chain of nested znodes. Only the top of such a chain
-   * gets a row.
+   * True if the subtree's root has just one child, or one child that holds nearly all of its size,
+   * but no single row below it can stand for the subtree. Such znodes can form a long chain, and
+   * only the topmost znode of a chain gets a row in the table.
    */
   readonly isChain: boolean
 }
@@ -65,7 +69,8 @@ interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
   readonly level: number
   readonly children: number
   /**
-   * The candidate row of this znode's largest child. Children that are leaves aren't considered.
+   * The `Candidate` for the largest subtree directly below this znode. Children that have no
+   * children of their own are ignored.
    */
   largest?: Candidate
 }
@@ -120,8 +125,10 @@ export async function measure(
 }
 
 /**
- * Returns the candidate for a znode. If the znode's largest child deserves a row of its own, that
- * row is added to `subtrees`.
+ * Returns the `Candidate` that represents a znode's subtree. If one descendant holds nearly all of
+ * the subtree's size, the candidate has that descendant's row. Otherwise it has the znode's own
+ * row, and the largest child's row is added to `subtrees` unless both belong to one chain (see
+ * `isChain`).
  */
 function candidateFor(
   row: Row,

@@ -1,10 +1,16 @@
-/** Errors of commands: the message of zkCli.sh, and advice on what to do next. */
+/**
+ * The errors that commands report. An error has a message, worded as in zkCli.sh, and may have
+ * advice on what to do next.
+ */
 import { isWatchRefusal, ZkError, type ZkErrorCode } from '../client/errors.ts'
 import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
 import { shownJson, shownName } from '../lib/base/shown.ts'
 
 export const EXIT_FAILED = 1
-/** The exit code after a walk has skipped znodes that the user may not read. */
+/**
+ * The exit code of a command that skipped some znodes of a subtree because the user may not read
+ * them.
+ */
 export const EXIT_SKIPPED = 3
 /** The exit code that shells use for a command that was ended by Ctrl-C. */
 export const EXIT_STOPPED = 130

@@ -11,7 +11,7 @@ export interface Form extends Pick<Command, 'usage' | 'does' | 'options'> {
   readonly name: string
 }
 
-/** The usage and description of each form. */
+/** Returns the usage and the description for each of the given ways to call a command. */
 export function listText(forms: readonly Form[]): string {
   return forms
     .map(({ name, usage, does }) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
@@ -19,8 +19,8 @@ export function listText(forms: readonly Form[]): string {
 }
 
 /**
- * Returns the options of all forms. The keys are the option names as they are typed, with their
- * dashes.
+ * Returns the options of all the given ways to call a command. The keys are the option names as
+ * they are typed, with their dashes.
  */
 export function spelledOptions(forms: readonly Form[]): ReadonlyMap<string, Option> {
   return new Map(
@@ -30,7 +30,7 @@ export function spelledOptions(forms: readonly Form[]): ReadonlyMap<string, Opti
   )
 }
 
-/** The forms of one command, and a line for each option. */
+/** Returns the detailed help for one command: each way to call it, and a line for each option. */
 export function detailText(forms: readonly Form[]): string {
   const rows = [...spelledOptions(forms)].map(([name, { value = '', does }]) => {
     return [`${name} ${value}`.trimEnd(), does]

@@ -58,8 +58,8 @@ async function* piecesOf(text: FileText): AsyncGenerator<readonly Piece[]> {
 }
 
 /**
- * Whether the JSON value at these keys is split into smaller pieces. In every format, the file is
- * split until each piece holds at most one znode.
+ * Checks whether the parser should split the JSON value at the key path `keys` into smaller pieces.
+ * In every format, the file is split until each piece holds at most one znode.
  */
 function isEntered(keys: Keys): boolean {
   if (typeof keys[0] === 'number') return keys.at(-1) !== 'h'
@@ -125,7 +125,7 @@ function fromZkShell(top: string, to: string | undefined): Convert {
       }
       return { perms, scheme: id.scheme, id: id.id }
     })
-    // In this format, an empty list is the way to ask for the open ACL.
+    // In zk-shell's format, an empty list stands for the open ACL.
     const acl = aclJson(entries.length === 0 ? OPEN : entries)
     const znode = foreignZnode(path, content, acl, top)
     if (znode === undefined || to === undefined) return znode
@@ -145,9 +145,10 @@ interface ZooNavigatorZnode {
 }
 
 /**
- * Converts ZooNavigator's format, which is a list of trees. "h" is a znode, and "t" has the trees
- * of its children. The paths begin with the name of the tree, which is imported below a parent
- * (`JsonCofree` and `JsonZNodeExport` in zoonavigator-api).
+ * Returns the converter for ZooNavigator's format, which is a list of trees. In each tree, "h" is
+ * the root znode and "t" lists the trees of its children (`JsonCofree` and `JsonZNodeExport` in
+ * zoonavigator-api). Each path begins with the name of the exported root, and is imported below
+ * `parent`.
  */
 function fromZooNavigator(parent: string): Convert {
   return ({ keys, value }) => {
@@ -162,8 +163,9 @@ function fromZooNavigator(parent: string): Convert {
 }
 
 /**
- * Converts a znode from zk-shell or ZooNavigator. Both write Base64, and their exports may contain
- * /zookeeper, which is skipped, and ACLs with hidden hashes, which are refused.
+ * Converts a znode that zk-shell or ZooNavigator exported. Both tools write the data as Base64.
+ * Znodes in /zookeeper are skipped. Throws if the ACL has a digest entry whose password hash the
+ * server has hidden.
  */
 function foreignZnode(path: unknown, data: unknown, acl: unknown, top: string): Znode | undefined {
   const znode = parseZnode({ path, acl, ...(data === null ? { data } : { base64: data }) })

@@ -9,7 +9,8 @@ export interface Piece {
 }
 
 /**
- * The size limit of a piece, which is far above the largest znode that servers are configured for.
+ * The size limit for one JSON value that is passed to `JSON.parse`. It is far above the largest
+ * znode that servers are configured for.
  */
 const PIECE_MAX_LENGTH = 200_000_000
 
@@ -21,12 +22,18 @@ type Expected = 'value' | 'first' | 'name' | 'colon' | 'comma' | 'nothing'
 
 export class JsonPieces {
   readonly #isEntered: (keys: Keys) => boolean
-  /** The current key in each open object or array. */
+  /**
+   * For each object or array that encloses the current position, the name or index of the value
+   * being read.
+   */
   readonly #keys: (string | number)[] = []
   #expected: Expected = 'value'
   #text = ''
 
-  /** `isEntered` decides whether the object or array at these keys is split into its values. */
+  /**
+   * `isEntered` is called with the keys that lead to an object or array. If it returns true, that
+   * object or array is split into its values.
+   */
   constructor(isEntered: (keys: Keys) => boolean) {
     this.#isEntered = isEntered
   }

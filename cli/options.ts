@@ -16,7 +16,7 @@ export function flag(does: string): Option {
   return { does }
 }
 
-/** An option that takes the next word. */
+/** Declares an option that takes the next argument as its value. */
 export function valued(value: string, does: string): Option {
   return { value, does }
 }
@@ -29,8 +29,8 @@ export function choice(choices: readonly string[], does: string): Option {
 export const JSON_OPTION: Options = { json: flag('prints results and errors as JSON') }
 
 /**
- * Returns an option's name with its dashes. Long options may have one dash or two, so this uses the
- * same form as the usage line.
+ * Returns an option's name with its leading dashes. Users may write a long option with one dash or
+ * two. The result uses the same form as the command's `usage` text.
  */
 export function spelled(name: string, usage: string): string {
   const hasOneDash = name.length === 1 || usage.split(/[\s[\]|]/).includes(`-${name}`)

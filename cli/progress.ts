@@ -1,4 +1,4 @@
-/** The progress bar of a copy. */
+/** Formats the progress bar that long-running commands show. */
 
 const BAR = 20
 

@@ -1,4 +1,4 @@
-/** Checks on quotas that need more than one request. */
+/** Quota checks that take more than one request to the server. */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
 import { hasCode, unless } from '../client/persist.ts'
@@ -11,8 +11,8 @@ import { printQuota } from '../lib/wire/quota-text.ts'
 import { CommandError } from './errors.ts'
 
 /**
- * Refuses a quota inside or above another one, because servers update only one quota for each
- * znode.
+ * Throws CommandError if an ancestor or a descendant of the znode `below` has a quota. Quotas can't
+ * be nested, because servers count each znode towards only one quota.
  */
 export async function refuseNested(zk: ZkClient, below: string): Promise<void> {
   // Use a client without a chroot, so that the parents above the chroot are checked too.

@@ -1,4 +1,7 @@
-/** The rounds of `zk rebalance`, and what it prints. */
+/**
+ * Runs `zk rebalance` and prints its progress. The command closes client connections in several
+ * rounds, to spread the clients evenly over the members.
+ */
 import {
   type MemberClients,
   OUTCOME_TEXTS,

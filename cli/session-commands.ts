@@ -59,7 +59,7 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk, dateText }) => {
       const { acl, stat } = await zk.getAcl(path)
-      // zkCli.sh prints the Java object, with this punctuation.
+      // The odd punctuation matches zkCli.sh, which prints the `toString` of Java's object.
       const lines = acl.map(({ scheme, id, perms }) => {
         return `'${shownName(scheme)},'${shownName(id)}\n: ${permsText(perms)}`
       })

@@ -2,7 +2,10 @@
 import { hex } from '../lib/wire/ids.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 
-/** `dateText` formats milliseconds since 1970 like `java.util.Date`. */
+/**
+ * Formats a stat as `name = value` lines. `dateText` formats a time in milliseconds since 1970, as
+ * `java.util.Date` does.
+ */
 export function statText(stat: Stat, dateText: (wallMs: number) => string): string {
   const lines = Object.entries(statJson(stat, dateText)).map(
     ([name, value]) => `${name} = ${value}`,

@@ -6,29 +6,39 @@ import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire
 import { zxidFrom } from './admin-answers.ts'
 import { tableOf } from './table.ts'
 
-/** The AdminServer that has reported a problem. */
+/** Identifies the AdminServer that a report came from. */
 interface ReportSource {
-  /** `host:port`. Members on one machine have different ports. */
+  /**
+   * The AdminServer's `host:port`. The host alone isn't enough, because several members may run on
+   * one machine.
+   */
   readonly admin: string
   /**
-   * The member id that the AdminServer reports. If --admin-port is wrong, a different member than
-   * the intended one may have answered, and this id shows that.
+   * The member id that the AdminServer reports. It reveals whether the wrong member has answered,
+   * which can happen if --admin-port is wrong.
    */
   readonly id?: number | undefined
 }
 
-/** Why a member does not serve because of its disk, from /commands/zabstate of its AdminServer. */
+/**
+ * A problem that a member reports, such as a disk problem that keeps it from serving. It normally
+ * comes from /commands/zabstate of the member's AdminServer.
+ */
 export interface ReportedProblem extends ReportSource {
   readonly reason: string
 }
 
 export interface MemoryShortage extends ReportedProblem {
-  /** The client address, if the shortage was reported there rather than by the AdminServer. */
+  /**
+   * The member's client address. It is set if we learned of the memory shortage through the client
+   * port rather than from the AdminServer.
+   */
   readonly server?: string
 }
 
 /**
- * What couldn't be checked on a zkcluster member, because its AdminServer has not answered in time.
+ * Describes a check that was skipped for a zkcluster member, because its AdminServer didn't answer
+ * in time.
  */
 export interface Unchecked {
   readonly admin: string
@@ -37,7 +47,7 @@ export interface Unchecked {
 
 /** What a member reports about its disk. It does so even while it is serving. */
 export interface DiskStatus extends ReportSource {
-  /** Folders with data that was set aside. */
+  /** The folders in which the member has saved its earlier data before replacing it. */
   readonly setAside: readonly string[]
   /**
    * How a full or hanging disk affects the member. Don't rename this field, because `--json` prints
@@ -93,8 +103,9 @@ export interface MemberStatus {
   readonly memory?: MemoryShortage | undefined
   readonly unchecked?: Unchecked | undefined
   /**
-   * Set for an observer without a `server.N` line, whose `server` is only an IP address. `admin` is
-   * null if its AdminServer hasn't answered, in which case we only know that it is connected.
+   * Set for an observer that has no `server.N` line. Its `server` field is then only an IP address.
+   * `admin` is null if the observer's AdminServer hasn't answered, in which case we only know that
+   * the observer is connected.
    */
   readonly unlisted?: { readonly admin: string | null }
 }
@@ -106,7 +117,7 @@ export interface EnsembleStatus {
   readonly hasQuorum: boolean
   /** How many more voters can fail without losing the quorum. Undefined if that is unknown. */
   readonly margin: number | undefined
-  /** Why members may be missing from this list. */
+  /** Explains why `members` may be incomplete, if that is the case. */
   readonly gap: string | undefined
   /** Set if the members have split into two ensembles. The text describes the evidence. */
   readonly split?: string
@@ -171,8 +182,8 @@ export interface StatusContext {
   /** True if the ensemble has a hierarchical quorum, so that a simple majority doesn't apply. */
   readonly hasGroups?: boolean | undefined
   /**
-   * Set if the ensemble may have more members than those that were asked, and says why. In that
-   * case, the answers don't show whether there is a quorum.
+   * Set if the ensemble may have members that weren't queried. The text says why. In that case,
+   * counting the answers doesn't show whether there is a quorum.
    */
   readonly gap?: string | undefined
   /**
@@ -201,9 +212,9 @@ export function judge(
     return {
       id,
       server,
-      // Trust the leader's list of voters over the role that the member reports. A voter that has
-      // accepted a later epoch than the leader's temporarily runs as an observer, but it votes
-      // again as soon as its vote is needed.
+      // Prefer the leader's list of voters to the role that the member reports. A voter temporarily
+      // runs as an observer if it has accepted a later epoch than the leader's. It votes again as
+      // soon as its vote is needed.
       isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),
@@ -222,7 +233,8 @@ export function judge(
   const majority = Math.floor(voters.length / 2) + 1
   const isCounted = !hasGroups && gap === undefined
   const slow = mergedFindings(answers.flatMap(answer => answer.slow ?? []))
-  // A session also fails to open in time if members are slow, or if the ensemble is overloaded.
+  // A failure to open a session doesn't prove that the quorum is lost. It also happens if members
+  // are slow, or if the ensemble is overloaded.
   const isOnlySlow = slow.length > 0 || (leader !== undefined && serving >= Math.max(majority, 2))
   return {
     ...(split === undefined ? {} : { split }),
@@ -230,8 +242,9 @@ export function judge(
     members,
     voters: voters.length,
     servingVoters: serving,
-    // If the voters can't be counted, one serving member proves a quorum, because a member serves
-    // only while there is one.
+    // Counting the voters doesn't work if the ensemble has a hierarchical quorum, or if some
+    // members may be missing from the answers. In that case, one serving member is enough evidence,
+    // because a member serves only while there is a quorum.
     hasQuorum: isCounted
       ? serving >= majority
       : (!isRefusing || isOnlySlow) && members.some(each => each.isServing),
@@ -240,15 +253,19 @@ export function judge(
   }
 }
 
-/** Whether the next member of a rolling restart may be stopped. */
+/**
+ * Checks whether all voters are known to be serving in one ensemble. A rolling restart may stop its
+ * next member only then.
+ */
 export function allVotersServe(status: EnsembleStatus): boolean {
   const { hasQuorum, gap, split, servingVoters, voters } = status
   return hasQuorum && gap === undefined && split === undefined && servingVoters === voters
 }
 
 /**
- * Describes a split between the members, if there is one. While the network is still partitioned,
- * no member can report the split, and only their roles reveal it.
+ * Checks whether the members have split into two ensembles, and if so returns a description. A
+ * member may report the split itself. But members can't detect it while the network is still
+ * partitioned, so this function also compares their roles.
  */
 function splitOf(answers: readonly MemberReplies[]): string | undefined {
   const report = answers.find(({ split }) => split !== undefined)?.split
@@ -315,7 +332,7 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   })
 }
 
-/** Describes what couldn't be checked about observers that have no `server.N` line. */
+/** Lists the observers without a `server.N` line that couldn't be checked, with the reasons. */
 export function observerGaps(members: readonly MemberStatus[]): readonly string[] {
   const isFound = members.some(({ unlisted }) => unlisted !== undefined)
   if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {

@@ -1,4 +1,4 @@
-/** Commands for subtrees that zkCli.sh does not have. */
+/** Commands that work on subtrees. zkCli.sh does not have these commands. */
 
 import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { unlessSkipped } from '../client/subtree/job.ts'

@@ -9,8 +9,8 @@ export interface SeenZnode {
   readonly path: string
   readonly stat: Stat
   /**
-   * The size of the getChildren reply for this znode, with its stat. `jute.maxbuffer` limits that
-   * size.
+   * The size of the reply to a getChildren request for this znode, including the stat in that
+   * reply. `jute.maxbuffer` limits this size.
    */
   readonly listBytes: number
 }
@@ -27,7 +27,10 @@ export interface SubtreeSurvey {
   readonly progress: (count: number) => void
 }
 
-/** The size of the reply header, the number of names and the stat. */
+/**
+ * The size of the fixed parts of a getChildren reply: the header, the field with the number of
+ * names, and the stat.
+ */
 const LIST_HEAD_BYTES: number = 16 + 4 + 68
 
 export function utf8Length(text: string): number {
@@ -35,8 +38,8 @@ export function utf8Length(text: string): number {
 }
 
 /**
- * Measures a subtree on a server, with one request per leaf and more for a parent. Rejects with
- * ZkError if `top` can't be read.
+ * Returns a `SubtreeSurvey` that reads from a server. A leaf costs one request, and a znode with
+ * children costs more. Reading `top` rejects with ZkError if that znode can't be read.
  */
 export function serverSurvey(job: Job, top: string): SubtreeSurvey {
   const read = async (path: string): Promise<SurveyedZnode> => {

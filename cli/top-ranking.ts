@@ -6,8 +6,8 @@ import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../lib/wi
 import { tableOf } from './table.ts'
 
 /**
- * The terminal width from which all figures fit next to the names. A narrower terminal shows fewer
- * figures.
+ * The minimum terminal width for showing all numeric columns next to the names. A narrower terminal
+ * shows fewer columns.
  */
 const WIDE_COLUMNS = 100
 

@@ -1,4 +1,7 @@
-/** Computes the table of `zk top`, from `/live` of a member or from the answers of all members. */
+/**
+ * Computes the table that `zk top` shows. The data comes either from one member's `/live` feed, or
+ * from querying all members.
+ */
 
 import { shownName } from '../lib/base/shown.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
@@ -24,8 +27,8 @@ export interface MemberLoad {
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
   /**
-   * The rate of all client messages, including pings. It is used when reads and writes aren't
-   * counted separately.
+   * The rate of all client messages, including pings, from `srvr`. It replaces the rates of reads
+   * and writes if the member's AdminServer can't be reached.
    */
   readonly messagesPerSecond: number | null
   /** The average latency since the member started. */
@@ -40,8 +43,8 @@ export interface MemberSample {
   readonly id: number | undefined
   readonly server: string
   /**
-   * The answer to `srvr`. It is '' if the command wasn't sent, or if it failed as `failure`
-   * explains.
+   * The answer to `srvr`. It is '' if the command wasn't sent or has failed. If it failed,
+   * `failure` has the reason.
    */
   readonly srvr: string
   readonly failure: string | undefined
@@ -61,8 +64,8 @@ const ROLES: Readonly<Record<Role, string>> = {
 }
 
 /**
- * Converts the members from a `/live` feed. `server` is the address to show for a member that
- * doesn't know its own.
+ * Converts the members in a `/live` feed to rows of the table. `server` is the address to show for
+ * a member that doesn't report one.
  */
 export function loadsOfMembers(members: readonly Member[], server: string): readonly MemberLoad[] {
   return withLag(
@@ -73,7 +76,10 @@ export function loadsOfMembers(members: readonly Member[], server: string): read
   )
 }
 
-/** Whether all figures that the member can report have arrived. */
+/**
+ * Checks whether the member's request rates have arrived. It also returns true for a member that is
+ * down or looking for a leader, because such a member has none.
+ */
 export function isMeasured({ role, readsPerSecond }: Member): boolean {
   return role === 'down' || role === 'looking' || readsPerSecond !== null
 }
@@ -108,8 +114,8 @@ function loadOf(member: Member, role: string): MemberLoad {
 }
 
 /**
- * Computes one member's load. It also uses the figures of `srvr`, which are available even for
- * members without a quorum.
+ * Computes one member's load from its AdminServer's answers and from its answer to `srvr`. The
+ * numbers from `srvr` are available even if the member has no quorum.
  */
 function loadOfSample(now: MemberSample, past: MemberSample | undefined): MemberLoad {
   const { id = 0, server, srvr, words, atMs } = now

@@ -1,4 +1,7 @@
-/** Compares the znodes of a copy with the ensemble, before anything is written. */
+/**
+ * Plans a copy of znodes. It compares the znodes to be copied with those in the ensemble, before
+ * anything is written.
+ */
 import type { ZkClient } from '../client/client.ts'
 import { hasCode, unless } from '../client/persist.ts'
 import type { Znode } from '../client/subtree/export-file.ts'
@@ -20,9 +23,9 @@ import { CommandError } from './errors.ts'
 export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
 
 /**
- * How a znode of the copy compares with the ensemble. `unfinished` means that an earlier run has
- * written the znode, but has not yet set its final ACL. `ephemeral` means that an ephemeral znode
- * occupies its path or that of a parent.
+ * How a znode that is to be copied compares with the one at the same path in the ensemble.
+ * `unfinished` means that an earlier run has written the znode, but hasn't set its final ACL.
+ * `ephemeral` means that the ensemble has an ephemeral znode at this path or above it.
  */
 export type ZnodeCopyState =
   | 'missing'
@@ -36,7 +39,8 @@ export type ZnodeCopyState =
 export interface SequenceCounter {
   wanted: number
   /**
-   * The value that the sequence counter will reach merely by creating the missing children.
+   * The value that the sequence counter will have after the missing children have been created, if
+   * nothing else raises it.
    */
   reached: number
   /**
@@ -55,8 +59,9 @@ export interface TransferPlan {
 }
 
 /**
- * A marker entry that a copy adds to the temporary ACLs that it sets, so that a later run can
- * recognise them. The entry grants nothing, and no password has this hash.
+ * An ACL entry that marks an ACL as temporary. The copy operation adds it to each temporary ACL, so
+ * that a later run can recognise those ACLs. The entry grants nothing, and no password has this
+ * hash.
  */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
@@ -122,14 +127,14 @@ export function folderOf(path: string): string {
   return parentOf(path) || '/'
 }
 
-/** The state of a znode, and its sequence counter. */
+/** A znode's state in the ensemble, and the current value of its sequence counter. */
 type Found = readonly [ZnodeCopyState, number]
 
 const MISSING: Found = ['missing', 0]
 
 /**
- * Compares the znodes in batches, to limit memory use. The data that the ensemble currently holds
- * may be much larger than the data in the copy.
+ * Compares the znodes in batches, to limit memory use. The values that the ensemble currently holds
+ * may be much larger than the values that are being copied.
  */
 async function compareAll(
   zk: ZkClient,
@@ -156,8 +161,9 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   if (found === undefined) return MISSING
   const [{ data, stat }, { acl }] = found
   if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
-  // If the server hides the digest hashes from this user, compare the ACLs without the hashes. The
-  // ACL that denies this user the hashes may be the wanted one, which an earlier run has set.
+  // The server hides the digest hashes in an ACL from users who may not change that ACL. In that
+  // case, compare the ACLs without the hashes. They may well be equal: an earlier run may have set
+  // the wanted ACL, which doesn't let this user change it.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
   if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
@@ -197,7 +203,7 @@ export async function missingParents(zk: ZkClient, top: string): Promise<readonl
   return missing
 }
 
-/** The highest parent that an interrupted run has left with a temporary ACL. */
+/** Returns the highest ancestor of `top` that still has a temporary ACL from an interrupted run. */
 export async function unfinishedParent(zk: ZkClient, top: string): Promise<string | undefined> {
   let highest: string | undefined
   for (let path = parentOf(top); path !== ''; path = parentOf(path)) {

@@ -1,4 +1,7 @@
-/** Writes the znodes of a copy: first data, then sequence counters and quotas, and ACLs last. */
+/**
+ * Writes the znodes of a copy operation to the destination. It writes their data first, then
+ * sequence counters and quotas, and finally their ACLs.
+ */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
 import { hasCode, unless } from '../client/persist.ts'
@@ -39,15 +42,16 @@ export interface WriteOptions {
   /** If true, nothing is written, and the result says what would be done. */
   readonly isDry: boolean
   /**
-   * The limit for raising a sequence counter. A counter that would have to rise by more than this
-   * is left as it is.
+   * A parent's sequence counter, which numbers its sequential children, is raised to match the
+   * source. This is the largest increase that is allowed. A counter that would need more is left
+   * unchanged.
    */
   readonly stepsMax: number
 }
 
 /**
- * Writes the source's znodes, and leaves all other znodes of the subtree as they are. After an
- * interruption, another call continues the work.
+ * Writes the znodes of `source`, and leaves all other znodes of the subtree as they are. If a call
+ * is interrupted, calling the function again continues the work.
  */
 export async function writeZnodes(
   job: Job,
@@ -80,8 +84,9 @@ export async function writeZnodes(
 }
 
 /**
- * Carries out a plan while other clients are writing. If one of those clients creates a missing
- * znode first, that znode is left as it is. Returns the paths of such znodes.
+ * Writes the znodes in `plan` while other clients are writing too. If another client creates one of
+ * the missing znodes first, that znode is left as it is. Returns the paths of the znodes that other
+ * clients created.
  */
 export async function writeBesideClients(
   job: Job,
@@ -110,11 +115,11 @@ class Transfer {
   readonly #options: WriteOptions
   readonly #total: number
   /**
-   * Collects the paths of znodes that the copy was to create, but that another client has created
-   * first. If this field is undefined, such a conflict is an error.
+   * The paths of znodes that we meant to create, but that another client created first. If this
+   * field is undefined, such a conflict is an error.
    */
   readonly #taken: Set<string> | undefined
-  /** Znodes whose counters need no more work. */
+  /** The parent znodes whose sequence counters `#raiseCounter` has already dealt with. */
   readonly #raised = new Set<string>()
   #done = 0
   /** The ACLs that are still to be set, parents first. */
@@ -186,8 +191,8 @@ class Transfer {
   }
 
   /**
-   * Returns the znode as it should be written at first. If its final ACL could forbid the remaining
-   * work, such as writing its data or creating its children, it gets a temporary ACL.
+   * Returns the znode with the ACL that it should get first. That is a temporary ACL if the final
+   * ACL could forbid the remaining work, such as writing the znode's data or creating its children.
    */
   async #writable(znode: Znode, getsData: boolean): Promise<Znode> {
     const { path, acl } = znode
@@ -219,8 +224,8 @@ class Transfer {
           op.create(path, data, { acl, mode, ttlMs }),
         ),
       )
-    // Raise the sequence counters of the parents first. Until a counter is raised, a client that
-    // creates sequential znodes could take the names that the copy needs.
+    // Raise the sequence counters of the parents first. Otherwise another client that creates
+    // sequential znodes could get the same names as the znodes that we are about to create.
     const queues = new Set(batch.flatMap(({ path }) => (isNumbered(path) ? [folderOf(path)] : [])))
     for (const path of taken === undefined ? [] : queues) {
       if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
@@ -293,8 +298,8 @@ class Transfer {
     const acls = [...this.#finalAcls].toReversed()
     const set = async ([path, acl]: (typeof acls)[number]): Promise<void> => {
       await again(async isRepeated => {
-        // Tolerate two errors. noNode: the servers may have deleted an empty container. noAuth on a
-        // retry: the first attempt may have succeeded, and set an ACL that forbids the second.
+        // Ignore noNode, because the servers may have deleted an empty container. On a retry, also
+        // ignore noAuth. The first attempt may have succeeded, and its ACL may forbid the retry.
         const request = unlessGone(zk.setAcl(path, acl))
         await (isRepeated ? unless('noAuth', request) : request)
       })

@@ -1,7 +1,7 @@
 /**
- * Plans how an undo raises sequence counters. No request can set a counter, so raising one takes
- * many writes. But if a counter stays too low, the new entries of a queue sort before the restored
- * ones.
+ * Plans how an undo raises the sequence counters of parent znodes back to their earlier values. No
+ * request can set a counter, so raising one takes many writes. But if a counter stays too low, new
+ * sequential children sort before the restored ones, which breaks the order of a queue.
  */
 import { unless } from '../client/persist.ts'
 import type { Job } from '../client/subtree/job.ts'
@@ -18,22 +18,28 @@ export interface CounterChange {
   readonly to: number
   /** An estimate of what raising the counter adds to the transaction log of each member. */
   readonly logBytes: number
-  /** False if raising the counter would take more steps than the user allows. */
+  /**
+   * Whether the undo raises this counter. It doesn't if the counter must rise by more than the
+   * limit that `--counters` sets.
+   */
   readonly isRaised: boolean
-  /** The highest number among the earlier sequential children, or -1 if there were none. */
+  /**
+   * The highest sequence number among the znode's children in the state being restored, or -1 if it
+   * had no sequential children.
+   */
   readonly highest: number
 }
 
 /**
- * If raising the counters adds fewer bytes than this to the transaction log, they aren't listed in
- * the plan. Nearly every parent has lost a few children, so listing all counters would bury the
- * rest of the plan.
+ * The undo plan lists the raised counters only if raising them adds at least this many bytes to the
+ * transaction log. Nearly every parent znode needs its counter raised by a little, so listing them
+ * all would bury the rest of the plan.
  */
 const NOTABLE_BYTES = 100_000
 
 /**
- * Returns the counters that are lower now than in the earlier state. Those that are most expensive
- * to raise come first.
+ * Returns the sequence counters that are lower now than in the state that the undo restores. The
+ * counters that are most expensive to raise come first.
  */
 export function counterChanges(
   plan: TransferPlan,
@@ -77,7 +83,9 @@ function costOf(changes: readonly CounterChange[]): string {
   return `writes ${amount} MB to the transaction log of each member`
 }
 
-/** Describes the counters for the plan that the user sees. */
+/**
+ * Returns the lines that describe the counter changes in the undo plan that is shown to the user.
+ */
 export function counterLines(
   changes: readonly CounterChange[],
   listedMax: number,
@@ -102,8 +110,9 @@ export function counterLines(
 }
 
 /**
- * Refuses an undo that would break the order of a queue. The user must allow that with an option
- * rather than by answering a question, because scripts are never asked.
+ * Refuses an undo after which new sequential znodes would sort before the restored ones. The user
+ * can override this with an option. An interactive question wouldn't be enough, because `zk` asks
+ * no questions when a script runs it.
  */
 export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
   const broken = changes.filter(breaksOrder)
@@ -117,8 +126,8 @@ export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
 }
 
 /**
- * Checks afterwards that the counters were raised. An ACL or a quota can keep a counter from being
- * raised, which the plan can't foresee.
+ * Checks after the undo that the sequence counters were raised. An ACL or a quota can forbid the
+ * writes that raise a counter, and the undo plan can't foresee that.
  */
 export async function verifyOrder({ zk }: Job, changes: readonly CounterChange[]): Promise<void> {
   const queues = changes.filter(({ from, highest }) => from <= highest)

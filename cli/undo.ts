@@ -32,14 +32,14 @@ import {
 /** A subtree in its earlier state. */
 export interface PastSubtree {
   readonly top: string
-  /** Returns when a znode of `znodes` was created. */
+  /** Returns the zxid and the time at which a znode in `znodes` was created. */
   readonly creation: (path: string) => { readonly czxid: bigint; readonly ctime: number }
-  /** Describes the moment to the user. */
+  /** The point in time of the earlier state, as text for the user. */
   readonly moment: string
   readonly source: string
-  /** The znodes of the subtree, including the parents that are missing now. */
+  /** The znodes of the subtree, plus any ancestors of the subtree that no longer exist. */
   readonly znodes: Source
-  /** The sequence counter of the top's parent. */
+  /** The sequence counter that the subtree's parent had in the earlier state. */
   readonly parentSequence: number
   /** The ephemeral znodes, which aren't restored because they belonged to sessions. */
   readonly ephemerals: readonly string[]
@@ -58,15 +58,16 @@ export interface UndoOptions {
   readonly isDry: boolean
   readonly stepsMax: number
   /**
-   * True if the user allows the undo even though a sequence counter stays too low, so that new
-   * entries of a queue will sort before the restored ones.
+   * True if the undo may proceed even if it can't raise a parent's sequence counter above the
+   * numbers of the restored znodes. New entries of a queue will then sort before the restored
+   * entries.
    */
   readonly restartsCounters: boolean
   /** Shows the plan before the user is asked to confirm it. */
   readonly show: (text: string) => void
 }
 
-/** The plan, which is also the result for --json. */
+/** The changes that the undo plans to make. With --json, this object is also the output. */
 interface Changes extends Pick<PastSubtree, 'ephemerals' | 'hints'> {
   created: readonly string[]
   taken: readonly string[]
@@ -77,7 +78,10 @@ interface Changes extends Pick<PastSubtree, 'ephemerals' | 'hints'> {
   readonly counters: readonly CounterChange[]
 }
 
-/** The limit of listed znodes for each kind of change. A dry run lists all. */
+/**
+ * The maximum number of znodes that are printed for each kind of change. A dry run prints all of
+ * them.
+ */
 const LISTED_MAX = 20
 
 const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
@@ -185,8 +189,9 @@ function planText({ top, moment, source }: PastSubtree, plan: Changes, max: numb
 }
 
 /**
- * If the top of the subtree is a sequential znode, adds its parent's sequence counter to the plan.
- * Otherwise a parent that was created again would later give the same number to a new znode.
+ * If the root of the subtree is a sequential znode, adds its parent's sequence counter to the plan.
+ * The parent may have been deleted and recreated, which resets the counter. Unless the undo raises
+ * the counter, a new znode would get the same sequence number as the restored one.
  */
 async function withParentCounter(
   { zk }: Job,
@@ -202,9 +207,9 @@ async function withParentCounter(
 }
 
 /**
- * Finds live sequential znodes that have the same name as a znode in the earlier state, but are
- * different znodes. It compares their creation times as well as their zxids, because an ensemble
- * that has lost writes may use the same zxids again.
+ * Finds the sequential znodes of the earlier state whose name now belongs to a different znode.
+ * Znodes are compared by creation time as well as by creation zxid, because an ensemble that has
+ * lost writes may use the same zxids again.
  */
 async function reusedNames(
   { zk }: Job,
@@ -222,8 +227,9 @@ async function reusedNames(
 }
 
 /**
- * Returns these paths together with their descendants. If an earlier znode is skipped because a new
- * znode has its name, its children must be skipped too, or they would appear below the new znode.
+ * Returns the paths in `tops` together with their descendants. The undo doesn't restore a znode
+ * whose name now belongs to a new znode. It must skip that znode's descendants too, or they would
+ * appear below the new znode.
  */
 function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): ReadonlySet<string> {
   const paths = new Set(tops)
@@ -243,8 +249,8 @@ interface Newer {
 }
 
 /**
- * Finds the znodes that are newer than the past state, parents first. Ephemeral znodes and their
- * ancestors are left out, because ephemeral znodes belong to live sessions.
+ * Finds the live znodes that didn't exist in the earlier state, parents first. Ephemeral znodes and
+ * their ancestors are left out, because ephemeral znodes belong to live sessions.
  */
 async function newerZnodes(
   job: Job,
@@ -266,8 +272,8 @@ async function newerZnodes(
 }
 
 /**
- * Deletes the newer znodes. Their versions are checked, to protect what other clients have written
- * since the plan was shown.
+ * Deletes the znodes that didn't exist in the earlier state. Each delete checks the znode's
+ * version, to protect what other clients have written since the plan was shown.
  */
 async function prune(job: Job, znodes: readonly Newer[]): Promise<void> {
   await deleteUnchanged(

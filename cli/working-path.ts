@@ -1,8 +1,8 @@
 /** Paths relative to the znode that `cd` has chosen. */
 
 /**
- * Resolves a relative path. Absolute paths and the empty word are left unchanged, so that the
- * server validates them.
+ * Resolves a relative path. An absolute path or an empty string is returned unchanged, so that the
+ * server validates it.
  */
 export function resolvePath(here: string | undefined, word: string): string {
   if (here === undefined || word === '' || word.startsWith('/')) return word

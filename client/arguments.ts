@@ -42,9 +42,9 @@ export const ABORTABLE: Rules = { signal: SIGNAL }
 export const NO_OPTIONS: Readonly<Record<string, never>> = Object.freeze({})
 
 /**
- * Throws ZkError if `options` isn't an object, or has a key that `rules` doesn't list. `surplus` is
- * whatever the caller passed after the options. The function also throws if that argument is
- * present.
+ * Throws ZkError if `options` isn't an object, or has a key that `rules` doesn't list. It also
+ * throws if the application passed another argument after the options. Pass that argument as
+ * `surplus`.
  */
 export function checkOptions(options: object, rules: Rules, asked: Asked, surplus?: unknown): void {
   if (options !== NO_OPTIONS) {

@@ -29,9 +29,9 @@ export interface Request<T> extends Asked {
    */
   readonly readMissing?: (() => T) | undefined
   /**
-   * Reads a long answer piece by piece. The returned function receives each piece of the body, and
-   * `read` is then called with an empty body. If the request is sent again, `stream` is called
-   * again.
+   * Set this to read a long answer piece by piece. It is called with the size of the answer's body,
+   * and returns a function that receives each piece. After the last piece, `read` is called with an
+   * empty body. If the request is sent again, `stream` is called again.
    */
   readonly stream?: ((bodyBytes: number) => (piece: Uint8Array) => void) | undefined
 }
@@ -72,7 +72,10 @@ const WRITES: ReadonlySet<OperationName> = new Set<OperationName>([
   'reconfig',
 ])
 
-/** Sends the request of a named operation. `path` is the path as the caller gave it. */
+/**
+ * Sends the request for `operation`. `path` is the path that the application passed, relative to
+ * the chroot.
+ */
 export function askFor<N extends OperationName>(
   driver: Driver,
   operation: N,

@@ -11,8 +11,8 @@ const BACK_OFF_MAX_MS = 1000
 /** A connection that lasted this long counts as a success. */
 const PROVEN_MS = 1000
 /**
- * After this many servers have refused the session, the client asks a read-only server for a
- * temporary session.
+ * After this many servers in a row have refused to resume its session, a client in read-only mode
+ * asks a read-only server for a temporary session.
  */
 const REFUSALS_MAX = 3
 
@@ -50,7 +50,10 @@ export class Attempts {
     this.#upSinceMs = nowMs
   }
 
-  /** Records that the client ends the connection on purpose, to move to another server. */
+  /**
+   * Records that the client is closing the connection on purpose, in order to move to another
+   * server.
+   */
   moves(): void {
     this.#failures = 0
   }

@@ -80,8 +80,8 @@ export class Calls {
   }
 
   /**
-   * Adds the waiting requests to `requests`. Requests that no server would accept fail instead.
-   * `onSent` is called with each request that is added.
+   * Adds the waiting requests to `requests`, and calls `onSent` for each one that is added. A
+   * request that is invalid or too large fails instead.
    */
   send(requests: RequestFrames, maxBytes: number, onSent: (pending: PendingCall) => void): void {
     for (;;) {

@@ -20,9 +20,9 @@ export interface Requester {
 const BUCKET_BITS = 4
 const BUCKETS: number = 1 << BUCKET_BITS
 /**
- * The first read of a child list keeps the names only if the list has at most this many bytes. The
- * limit is small because a walk of a subtree opens hundreds of lists at once. For a larger list,
- * the first read only records the size, and `readMore` fetches the names.
+ * The first read of a child list keeps the names only if the list has at most this many bytes. For
+ * a larger list, the first read only records the size, and `readMore` fetches the names. The limit
+ * is small because hundreds of lists are open at once while a subtree is traversed.
  */
 const SHORT_BYTES: number = 16 << 10
 /** The size of the count at the start of a reply. */
@@ -71,8 +71,8 @@ export class ChildNameReader {
   }
 
   /**
-   * Reads the list again, and replaces the kept names with those of the next buckets. Keeps about
-   * `maxBytes` of names, but at least one bucket.
+   * Fetches the child list again, and keeps the names in the next few hash buckets instead of the
+   * current ones. It keeps about `maxBytes` of names, but always at least one bucket.
    */
   async readMore(path: string, maxBytes: number): Promise<void> {
     await this.#read(path, bytes => Math.max(1, Math.floor((BUCKETS * maxBytes) / bytes)))
@@ -113,7 +113,10 @@ export class ChildNameReader {
   }
 }
 
-/** Fills `kept` with the names of the buckets [from, to). */
+/**
+ * Returns a function that receives a child list piece by piece. It adds a name to `kept` if the
+ * name's hash bucket is in the range [from, to).
+ */
 function collector(kept: Writer, from: number, to: number): (piece: Uint8Array) => void {
   kept.clear()
   // Each name is preceded by its length, just like a frame, so FrameCutter can split the names.

@@ -21,9 +21,9 @@ export class Chroot {
   full(operation: string, path: string, suffix: string = ''): string {
     const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
-    // A suffix is given only for sequential znodes. For those, the path '/' asks for a child of the
-    // root whose name is just the sequence number. Don't use `add` then, because it would drop the
-    // slash after the chroot.
+    // A suffix is given only for sequential znodes, and stands for the sequence number. With a
+    // suffix, the path '/' means a child of the root whose name is just that number. `add` can't be
+    // used here, because it would turn '/' into the chroot without a trailing slash.
     return suffix === '' ? this.add(path) : this.prefix + path
   }
 

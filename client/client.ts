@@ -114,9 +114,11 @@ export class ZkClient {
   /**
    * Keeps `isInDoubt` accurate even if the connected server has lost contact with the leader but
    * still answers requests. While the guard is active, the client sends a sync ten times per
-   * session timeout, and only answers that involve the leader count as proof that the session is
-   * alive. If you rely on an ephemeral znode, call this method before you create that znode, as the
-   * lock recipe does. Returns a function that ends the guard.
+   * session timeout. Only answers that involve the leader then count as proof that the session is
+   * alive.
+   *
+   * If you rely on an ephemeral znode, call this method before you create that znode, as the lock
+   * recipe does. Returns a function that ends the guard.
    */
   guardSession(): () => void {
     return this.#driver.guard()
@@ -384,7 +386,8 @@ export class ZkClient {
     options: Abortable = NO_OPTIONS,
   ): Promise<readonly string[]> {
     checkOptions(options, ABORTABLE, { operation: 'getEphemerals', path: prefix }, arguments[2])
-    // A prefix need not be a valid path. The empty prefix matches all paths.
+    // A prefix such as `/app/` isn't a valid path by itself, so '0' is appended for the validation.
+    // An empty prefix matches all paths.
     const fields = { path: this.#chroot.full('getEphemerals', prefix || '/', '0') }
     const paths = await this.#ask('getEphemerals', prefix, fields, options)
     return (paths ?? []).map(path => this.#chroot.strip(path))

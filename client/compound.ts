@@ -91,8 +91,8 @@ export async function createProtected(
       return await create(childOf(parent, prefix))
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
-      // Look for the znode even if the signal has aborted, because a znode that was created must
-      // then be deleted again.
+      // The create may have succeeded despite the error, so look for the znode. Do that even if the
+      // signal has aborted, because the znode must then be deleted.
       const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
       await retry.after(error)
@@ -109,8 +109,8 @@ async function find(zk: Znodes, parent: string, prefix: string): Promise<Created
     const stat = await zk.exists(path)
     if (stat === undefined) continue
     if (stat.ephemeralOwner === 0n || stat.ephemeralOwner === zk.session?.id) return { path, stat }
-    // Delete the znode instead of using it. It belongs to a session that the client has given up,
-    // so it would disappear as soon as the servers end that session.
+    // The znode is ephemeral, and belongs to an earlier session of this client. It would disappear
+    // as soon as the servers end that session, so delete it instead of using it.
     await unless('noNode', zk.delete(path))
   }
   return undefined
@@ -133,8 +133,8 @@ export async function createWith(
   if (!isProtected) return await create(path, { signal })
   if (signal?.aborted === true) throw signal.reason
   const created = createProtected(zk, path, at => create(at, {}), signal)
-  // After an abort, delete the znode here. The caller never learns its name, and so can't delete
-  // it.
+  // If the signal aborts, delete the znode as soon as it has been created. The caller never learns
+  // the znode's name, and so can't delete it.
   return await orAbort(created, signal, own => persist(zk, () => zk.delete(own.path)))
 }
 
@@ -184,7 +184,7 @@ export async function update(
       if (current === undefined) return { data, stat: (await zk.create(path, data, options)).stat }
       return { data, stat: await zk.setData(path, data, { version: current.stat.version, signal }) }
     } catch (error) {
-      // Check whether another client has written first.
+      // These errors mean that another client has changed the znode first. In that case, try again.
       const isLate =
         current === undefined
           ? hasCode(error, 'nodeExists')

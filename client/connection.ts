@@ -78,10 +78,11 @@ export class Connection {
   }
 
   /**
-   * Returns the time at which the client gives up on this server and tries another. The wait starts
-   * at the moment when the last answered request was sent, because the server measures the session
-   * timeout from the last request that it received. The time at which an answer or a notification
-   * arrives doesn't count, since it doesn't prove that new requests still reach the server.
+   * Returns the time at which the client gives up on this server and tries another. The server
+   * measures the session timeout from the last request that it received. So the client counts from
+   * the time when it sent the last request that was answered. It doesn't count from the arrival of
+   * an answer or a notification, because that doesn't prove that new requests still reach the
+   * server.
    */
   giveUpAtMs(timeoutMs: number): number {
     return this.#reachedMs + (timeoutMs * 2) / 3

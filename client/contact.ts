@@ -1,9 +1,10 @@
 /**
- * Tracks the time until which a session certainly exists: one session timeout after the leader last
+ * Tracks how long a session is certain to exist, which is one session timeout after the leader last
  * heard of the client. A follower answers a request at once, but reports the session's activity to
  * the leader only with the next ping between the two servers (client.md "Session expiry"). So an
- * answer alone doesn't prove that the leader knows of the request. The client assumes that it does
- * only once the same server has also answered a request that was sent much later.
+ * answer alone doesn't prove that the leader knows of the request. The client waits for the same
+ * server to answer a second request, sent after the report was due. Only then does the client
+ * assume that the leader knows of the first request.
  */
 import { Xid } from '../lib/wire/opcodes.ts'
 
@@ -32,8 +33,9 @@ const NEVER = Number.POSITIVE_INFINITY
 interface Touch {
   readonly sentMs: number
   /**
-   * The time by which the server should have reported this request to the leader. The client takes
-   * the report as made once the server answers a request that was sent at this time or later.
+   * The time by which the server should have reported this request to the leader. When the server
+   * answers another request that was sent at or after this time, the client assumes that the report
+   * has been made.
    */
   readonly reportedMs: number
 }
@@ -47,18 +49,21 @@ export class Contact {
   /** The answered requests of this connection that the leader may not know of yet, oldest first. */
   #touches: Touch[] = []
   /**
-   * The client tracks one unanswered request at a time, whose answer will be new evidence that the
-   * session is alive. This is the xid of that request, or 0 if none is being tracked.
+   * The xid of the request whose answer the client will use as the next evidence that the session
+   * is alive, or 0 if there is none. Only one such request is tracked at a time.
    */
   #xid = 0
   #xidMs = 0
   /**
-   * The number of unanswered pings. All pings have the same xid, so only the answer to the last of
-   * them counts as contact.
+   * The number of unanswered pings. All pings have the same xid, so an answer doesn't say which
+   * ping it belongs to. An answer is therefore used only if it leaves no ping unanswered.
    */
   #openPings = 0
   #pingMs = 0
-  /** The value of `#confirmedMs` when `doubts` last returned true. */
+  /**
+   * The value that `#confirmedMs` had when `doubts` last reported that the session may have
+   * expired.
+   */
   #doubtedMs = Number.NEGATIVE_INFINITY
   #guards = 0
   #nextProbeMs = 0
@@ -87,16 +92,18 @@ export class Contact {
   }
 
   /**
-   * Returns the time from which the session may have expired, unless the leader confirms it before
-   * then. Returns Infinity if `doubts` has already reported that possibility.
+   * Returns the earliest time at which the session can expire if the leader doesn't hear from the
+   * client again. Returns Infinity if the method `doubts` has already warned that this time has
+   * passed.
    */
   doubtMs(timeoutMs: number): number {
     return this.#confirmedMs === this.#doubtedMs ? NEVER : this.certainUntilMs(timeoutMs)
   }
 
   /**
-   * Returns true if the session may have expired by now, and this hasn't been reported yet. It
-   * returns true again only after the leader has confirmed the session in between.
+   * Returns true if the session may have expired by now. Each possible expiry is reported just
+   * once. After a true result, this method returns false until the leader has confirmed the session
+   * again and a new timeout has passed.
    */
   doubts(nowMs: number, timeoutMs: number): boolean {
     if (nowMs < this.doubtMs(timeoutMs)) return false
@@ -121,9 +128,9 @@ export class Contact {
   }
 
   /**
-   * Returns when a guarded session gives up on a silent server. It gives up earlier than an
-   * unguarded session, so that another server can confirm the session before the session could have
-   * expired.
+   * Returns the time at which a guarded session (see `isGuarded`) gives up on a server that doesn't
+   * answer. That is earlier than for other sessions, to leave time for another server to confirm
+   * the session before it can expire.
    */
   giveUpAtMs(heardMs: number, timeoutMs: number): number {
     if (!this.isGuarded || this.#xid === 0) return NEVER
@@ -136,8 +143,9 @@ export class Contact {
       this.#confirmedMs = sentMs
       return
     }
-    // For a guarded session, being accepted isn't proof enough, so send a sync at once. The server
-    // may have asked a leader that has already been replaced and doesn't know it yet.
+    // The server has accepted the session, but the leader that it asked may have been replaced
+    // without knowing it yet. A guarded session (see `isGuarded`) needs better proof, so send a
+    // sync at once.
     this.#touches.push({ sentMs, reportedMs: nowMs })
     this.#nextProbeMs = nowMs
   }
@@ -152,8 +160,8 @@ export class Contact {
   }
 
   /**
-   * Forgets the open requests of a lost connection, which the server may never report to the
-   * leader.
+   * Forgets the requests that were sent on a lost connection, because the server may never report
+   * them to the leader.
    */
   lost(): void {
     this.#xid = 0
@@ -174,8 +182,8 @@ export class Contact {
   answered(xid: number, isOk: boolean, nowMs: number, timeoutMs: number): void {
     if (xid === this.#xid) {
       this.#xid = 0
-      // For a guarded session, don't count an error reply as contact with the leader, because a
-      // follower refuses some writes without asking the leader.
+      // For a guarded session (see `isGuarded`), an error reply doesn't count as contact with the
+      // leader, because a follower refuses some writes without asking the leader.
       if (isOk || !this.isGuarded) this.#heard(this.#xidMs, nowMs, timeoutMs)
     } else if (xid === Xid.ping && this.#openPings > 0 && --this.#openPings === 0) {
       if (!this.isGuarded) this.#heard(this.#pingMs, nowMs, timeoutMs)

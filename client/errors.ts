@@ -115,7 +115,7 @@ function causeOf(code: ZkErrorCode, { operation, path }: Asked): string | undefi
   }
   if (code !== 'noNode' || operation !== 'create' || path === undefined) return undefined
   const parent = parentOf(path)
-  // A create directly below the root can fail with a missing parent too, if the client's root is a
-  // chroot that doesn't exist.
+  // Even a create directly below the root can fail because the parent is missing. That happens if
+  // the client uses a chroot that doesn't exist.
   return `${parent === '' ? 'the chroot of this client' : `the parent ${parent}`} does not exist`
 }

@@ -30,7 +30,8 @@ export async function* follow(
   const options = { signal, watch: changes.notify }
   const onAbort = (): void => {
     changes.end(signal?.reason)
-    // Close the watch here, because the caller's loop may never ask for the next value.
+    // Close the watch now. The generator may never get to clean up, because the caller may never
+    // ask for another value.
     void changes.close()
   }
   signal?.addEventListener('abort', onAbort)
@@ -67,7 +68,9 @@ export async function* follow(
 interface Found {
   /** The znode's content. Undefined if it does not exist. */
   readonly value: ZnodeData | undefined
-  /** Set if the server has refused the watch, in which case the loop must poll. */
+  /**
+   * The error with which the server refused the watch, if it did. `follow` must then poll instead.
+   */
   readonly refusal?: unknown
 }
 

@@ -126,10 +126,10 @@ export class Login {
   }
 
   /**
-   * Handles the answer to a token. Returns whether the exchange is complete. Throws ZkError when
-   * the server refuses the user, or cannot prove its own identity. Throws LoginInterrupted if the
-   * server may have refused the ticket only because its key has changed since the ticket was
-   * issued, so that a new ticket could work.
+   * Handles the server's answer to a SASL token. Returns whether the exchange is complete. Throws
+   * ZkError if the server refuses the user or can't prove its own identity. Throws LoginInterrupted
+   * instead if a newer Kerberos ticket is available or being fetched. That ticket may work if the
+   * server's key has changed.
    */
   saslAnswered(err: number, reader: Reader, requests: RequestFrames): boolean {
     try {
@@ -144,7 +144,7 @@ export class Login {
 
   #saslAnswered(err: number, reader: Reader, requests: RequestFrames): boolean {
     if (err !== ErrorCode.ok) throw replyError(err, SASL)
-    // With Kerberos, the last answer has no token.
+    // With Kerberos, the server's last answer contains no token, and that isn't an error.
     const token = OPERATIONS.sasl.read(reader) ?? (this.#tickets === undefined ? null : EMPTY)
     if (token === null) throw saslError('the server does not use SASL, or did not accept the user')
     const answer = this.#side?.answer(token)

@@ -1,6 +1,6 @@
 /**
- * Several operations in one request: either all writes are executed or none, or all reads see one
- * consistent state.
+ * Sends several operations in one request. With `multi`, either all writes are executed or none.
+ * With `multiRead`, all reads see one consistent state.
  */
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'

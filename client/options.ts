@@ -37,8 +37,8 @@ export interface DeleteOptions extends Versioned {
 }
 
 /**
- * The options of `createOrSet` and `update`. The options for creating a znode apply only if the
- * znode is missing.
+ * The options of `createOrSet` and `update`. Options from `CreateOptions` apply only if the znode
+ * has to be created.
  */
 export interface UpsertOptions
   extends Abortable,

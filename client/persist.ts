@@ -74,8 +74,8 @@ export class Retry {
    * reason.
    */
   async after(error: unknown): Promise<void> {
-    // Other errors need no pause here. The retry waits for the next connection, and reconnecting
-    // has its own back-off.
+    // Pause only after a refusal or `sessionMoved`. After other errors, the retry waits for the
+    // next connection, and reconnecting has its own back-off.
     if (isRefusal(error) || hasCode(error, 'sessionMoved')) {
       await this.#zk.backOff(++this.#refusals, { signal: this.#signal })
     }
@@ -84,8 +84,8 @@ export class Retry {
 }
 
 /**
- * Repeats an idempotent request until it is answered. The signal prevents further attempts, and
- * does not interrupt the present one.
+ * Repeats an idempotent request until it is answered. Aborting `signal` prevents further attempts,
+ * but doesn't interrupt the current one.
  */
 export async function persist<T>(
   zk: RetryClient,
@@ -96,7 +96,7 @@ export async function persist<T>(
 }
 
 /**
- * Like `persist`, but also retries while a quota is full. Recipes use it for the requests that
+ * Like `persist`, but also retries while a quota is exceeded. Recipes use it when they have to
  * create or update their znodes again, for example when a candidate rejoins an election.
  */
 export async function restore<T>(

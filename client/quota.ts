@@ -71,7 +71,8 @@ export async function setQuota(znodes: Znodes, path: string, limits: QuotaLimits
     await unless('nodeExists', znodes.create(end < 0 ? top : top.slice(0, end)))
     if (end < 0) break
   }
-  // The server computes the subtree's current usage when the second of these znodes is created.
+  // The server computes the subtree's current usage as soon as both the limits znode and the stats
+  // znode exist.
   await znodes.multi([
     op.create(`${top}/${LIMITS_NAME}`, text),
     op.create(`${top}/${STATS_NAME}`, text),
@@ -84,7 +85,8 @@ export async function deleteQuota(znodes: Znodes, path: string): Promise<void> {
   for (const name of [LIMITS_NAME, STATS_NAME]) {
     await unless('noNode', znodes.delete(`${top}/${name}`))
   }
-  // Deletes the empty parents, up to the first that contains other quotas.
+  // Delete the quota's znode and its empty ancestors. Stop at the first znode that contains other
+  // quotas.
   for (let at = top; at !== QUOTA_PATH && nameOf(at) !== ''; at = parentOf(at)) {
     try {
       await unless('noNode', znodes.delete(at))
@@ -107,7 +109,7 @@ function limitsOf(numbers: QuotaNumbers): QuotaLimits {
   return Object.fromEntries(Object.entries(numbers).filter(([, value]) => value >= 0))
 }
 
-/** The znode that contains the quota of a path. */
+/** Returns the path of the znode below /zookeeper/quota that holds the quota for `path`. */
 function topOf(operation: string, path: string): string {
   if (path !== '/') return QUOTA_PATH + path
   throw new ZkError('badArguments', { operation, path }, { reason: 'the root has no quota' })

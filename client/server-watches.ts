@@ -30,7 +30,10 @@ export class ServerWatches {
     return this.#paths[kind].has(path)
   }
 
-  /** Whether a persistent watch reports the events of this one-shot watch. */
+  /**
+   * Checks whether a persistent or recursive watch at `path` already reports the events that a
+   * one-shot watch of this kind would report.
+   */
   covers(kind: 'data' | 'child', path: string): boolean {
     return this.has('persistent', path) || (kind === 'data' && this.has('recursive', path))
   }
@@ -50,9 +53,10 @@ export class ServerWatches {
   }
 
   /**
-   * Returns the types of watches that can be removed from the server without affecting the kinds in
-   * `used`, which the client still needs. Servers before 3.9 can remove only the types `children`,
-   * `data` and `any`, and removing any of these also removes persistent watches.
+   * Returns the types of watches that the client can remove from the server at `path`. `used` lists
+   * the kinds of watches that the client still needs there, which the removal must not affect.
+   * Servers before 3.9 support only the types `children`, `data` and `any`. On those servers, a
+   * request for any of the three also removes persistent watches.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']

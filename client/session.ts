@@ -89,7 +89,9 @@ const NO_PASSWORD: Uint8Array = new Uint8Array(16)
 const ATTEMPT_MAX_MS = 5000
 /** How long `close` waits for a server's confirmation. */
 const CLOSE_MAX_MS = 3000
-/** How long new requests are held back at most while the client moves to another server. */
+/**
+ * The longest time for which new requests are held back while the client moves to another server.
+ */
 const MOVE_MAX_MS = 2000
 const CLOSE = { operation: 'close', path: undefined }
 /**
@@ -101,9 +103,9 @@ const WATCHES_REFUSED: readonly number[] = [ErrorCode.quotaExceeded, ErrorCode.t
 const NEVER = Number.POSITIVE_INFINITY
 
 /**
- * The sync request that a guarded session sends to confirm that the leader still knows it. The
- * request is marked as a write, because writes aren't sent again after a reconnect. Resending is
- * unnecessary, since the next connection sends its own sync.
+ * A sync request with which the client checks that the leader still knows the session (see
+ * `guard`). It is marked as a write, because writes aren't sent again after a reconnect. The next
+ * connection sends its own sync.
  */
 const PROBE: Call = {
   operation: 'sync',
@@ -141,7 +143,10 @@ export class Session {
   /** When ConnectRequest was sent. */
   #greetedMs = 0
   #session: Credentials | undefined = undefined
-  /** True if this connection asks for a temporary session on a server without a quorum. */
+  /**
+   * True if this connection asks for a temporary read-only session instead of resuming the real
+   * one. The client does that after servers have refused the real session.
+   */
   #isTemporarySession = false
   #isReadOnly = false
   #timeoutMs: number
@@ -149,9 +154,9 @@ export class Session {
   /** The latest zxid in any event. */
   #lastEventZxid = 0n
   /**
-   * Set while the client is moving to another server, to the deadline of that move. New requests
-   * are held back until those in flight are answered, and then the client connects to the other
-   * server.
+   * The deadline for moving to another server, or undefined if the client isn't moving. During a
+   * move, new requests are held back. The client connects to the other server once the requests in
+   * flight are answered.
    */
   #moveByMs: number | undefined = undefined
   #closeByMs = NEVER
@@ -160,7 +165,10 @@ export class Session {
    * then.
    */
   #expiresAtMs = NEVER
-  /** True if `doubted` was reported, or if there is no session. */
+  /**
+   * True from a call of `SessionOutputs.doubted` until the session is confirmed again. Also true
+   * while there is no session.
+   */
   #isDoubted = true
   #end: { readonly code: ZkErrorCode; readonly reason: string | undefined } | undefined = undefined
 
@@ -224,8 +232,9 @@ export class Session {
     this.#greetedMs = nowMs
     this.#phase = 'greeting'
     this.#connection.open(nowMs)
-    // Fall back to a read-only session sooner if the session is about to expire. With few servers
-    // left, waiting for three refusals can take longer than the session lasts.
+    // Fall back to a read-only session sooner if the real session is about to expire. Normally the
+    // client waits until three servers have refused it. With few servers left, that can take longer
+    // than the session lasts.
     const isUrgent = nowMs >= this.#expiresAtMs - this.#timeoutMs
     this.#isTemporarySession =
       this.#options.readOnly && this.#session !== undefined && this.#attempts.isRefused(isUrgent)
@@ -244,8 +253,9 @@ export class Session {
 
   received(bytes: Uint8Array, nowMs: number): void {
     this.#nowMs = nowMs
-    // If the session has come into doubt, report that before handling the answers. The timer may be
-    // late, so callers may already have seen `isInDoubt`, and these answers may end the doubt.
+    // If the session may have expired by now, report that before handling the answers. A timer
+    // normally reports it, but the timer may be late. Callers may already have seen that
+    // `isInDoubt` is true, and these answers could reset it before any listener was told.
     this.#emitIfDoubted()
     try {
       this.#connection.received(bytes, nowMs)
@@ -289,7 +299,7 @@ export class Session {
     this.#calls.expire(nowMs)
     this.#login.expire(nowMs)
     this.#emitIfDoubted()
-    // A listener may have closed the client.
+    // A listener for the `doubted` report may have closed the client.
     if (this.isOver) return
     if (nowMs >= this.#closeByMs) this.#finish('closed', 'closing')
     else if (nowMs >= this.#expiresAtMs) this.#unreached()
@@ -341,8 +351,9 @@ export class Session {
   }
 
   /**
-   * Starts counting only answers from the leader as contact. This lasts until `unguard` has been
-   * called once for each call of `guard`.
+   * Makes the check that the session is alive stricter. From now on, only answers that involve the
+   * leader (writes and syncs) count as evidence. This lasts until `unguard` has been called once
+   * for each call of `guard`.
    */
   guard(nowMs: number): void {
     this.#contact.guard(nowMs, this.#timeoutMs)
@@ -378,9 +389,9 @@ export class Session {
   close(nowMs: number): void {
     this.#nowMs = nowMs
     if (this.#phase === 'over' || this.#closeByMs !== NEVER) return
-    // Close only the client if there is no session to close. The same applies if this client was to
-    // take over another client's session, but no server has accepted it yet: that session must stay
-    // open.
+    // If there is no session, just stop the client. Do the same if the user passed an existing
+    // session in `options.session` and no server has let this client resume it yet. That session
+    // belongs to another client, and must stay open.
     if (this.#session === undefined || this.#session === this.#options.session) {
       this.#finish('closed', 'closing')
       return
@@ -439,7 +450,7 @@ export class Session {
     this.#outputs.changed(state, error)
   }
 
-  /** Ends the state machine: there are no more connections. */
+  /** Stops the state machine for good. No more connections are opened. */
   #finish(state: 'closed' | 'expired', code: ZkErrorCode, error?: ZkError): void {
     if (this.#phase === 'over') return
     this.#end = { code, reason: error?.reason }
@@ -466,12 +477,12 @@ export class Session {
     this.#attempts.accepted()
     if (this.#isTemporarySession && readOnly !== true) {
       // The client asked for a temporary read-only session, but this server has a quorum and could
-      // resume the real session. So close the session that the server has just created, and
-      // reconnect.
+      // resume the real session. So close the newly created session, and reconnect.
       this.#ask(1, OpCode.closeSession)
       this.#push()
       this.#drop('another session is not needed')
-      // Don't count this as a refusal, or the next attempt would ask for a temporary session again.
+      // `#drop` has just counted this connection as a refusal by the server. Reset the count of
+      // refusals, or the next attempt could ask for a temporary session again.
       this.#attempts.accepted()
       return
     }
@@ -527,8 +538,8 @@ export class Session {
     } else if (xid === Xid.auth) {
       this.#login.authAnswered(err)
     } else if (xid === Xid.setWatches && WATCHES_REFUSED.includes(err)) {
-      // Without their watches, watchers would wait forever. Drop the connection, so that the next
-      // one tries to restore the watches from the same zxid.
+      // The server has refused to restore the watches, so their callers would wait forever. Drop
+      // the connection, so that the next connection tries again from the same zxid.
       this.#drop('the server refuses to restore the watches')
     }
     this.#emitIfCertain()
@@ -569,7 +580,7 @@ export class Session {
     // on the ephemeral znodes of the old one.
     this.#calls.failAll('sessionExpired', reason)
     this.#become('expired', error)
-    // A listener may have closed the client.
+    // A listener for the state change above may have closed the client.
     if (!this.isOver) this.#disconnected('the session has expired')
   }
 

@@ -88,8 +88,8 @@ const observersFirst: Choose = (servers, client) => {
 }
 
 /**
- * Servers count as equally near if their latency is at most this factor times the lowest one, plus
- * `EQUAL_MS`.
+ * A server counts as one of the nearest if its latency is at most `lowest latency * EQUAL_FACTOR +
+ * EQUAL_MS`.
  */
 const EQUAL_FACTOR = 1.25
 const EQUAL_MS = 1
@@ -109,7 +109,10 @@ export const STRATEGIES: Readonly<Record<StrategyName, Strategy>> = {
   'observers-first': { choose: observersFirst, isAsking: true },
 }
 
-/** FNV-1a with a seed, and the final step of MurmurHash3, which spreads similar inputs. */
+/**
+ * Hashes a name with seeded FNV-1a. It then applies the final step of MurmurHash3, so that similar
+ * names get very different results.
+ */
 function rankOf(name: string, seed: number): number {
   let hash = seed ^ 0x811c9dc5
   for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193)

@@ -16,11 +16,14 @@ export interface Walker<T> {
   /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
   enter(path: string, parent: T | undefined): Promise<Entered<T> | undefined>
   /**
-   * Called for a znode after it has been called for all of the znode's descendants. The walk waits
-   * for the result.
+   * Called for each znode after all of its descendants have been left. If it returns a promise, the
+   * walk waits for that promise.
    */
   leave?(path: string, state: T, parent: T | undefined): Promise<void> | void
-  /** Called while no request is in flight, with the number of znodes so far. It may throw. */
+  /**
+   * Called after each batch of znodes, while no request is in flight. `count` is the number of
+   * znodes visited so far. The callback may throw to end the walk.
+   */
   progress?(count: number): void
   /** The number of znodes that are read at the same time. */
   readonly atOnce?: number
@@ -29,12 +32,12 @@ export interface Walker<T> {
 const AT_ONCE = 200
 /** The limit for the total length of the paths that are read at the same time. */
 const BATCH_CHARACTERS = 200_000
-/** The memory budget for the names of all open child lists. */
+/** The total memory for the child names that the walk holds at one time. */
 const NAMES_BYTES: number = 4 << 20
 /**
  * The walk stores a znode's full path only up to this length. For a longer path it stores only the
- * last name, and rebuilds the path when needed. Otherwise the paths of deeply nested znodes could
- * together exhaust a member's memory.
+ * last component, and rebuilds the path when needed. A walk may share its memory limit with a
+ * member, and the full paths of deeply nested znodes could use up that memory.
  */
 const KEPT_PATH_LENGTH = 256
 

@@ -1,4 +1,7 @@
-/** The watches of a client: which of them an event triggers, and what a new connection restores. */
+/**
+ * Keeps track of a client's watches. It finds the watches that an event triggers, and restores the
+ * watches on a new connection.
+ */
 import type { RequestFrames } from '../lib/wire/client-frames.ts'
 import { EventType, Xid } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'
@@ -64,7 +67,10 @@ const TYPES: Readonly<Record<number, WatchEventType>> = {
 type Watchers = Map<Watcher, Chroot>
 type Table = Map<string, Watchers>
 
-/** Reads in flight that set a watch, and the events that have arrived for their path meanwhile. */
+/**
+ * Tracks the unanswered reads that will set a watch on one path, and the events for that path that
+ * have arrived before the answers.
+ */
 interface Expectation {
   reads: number
   readonly early: { readonly type: WatchEventType; readonly zxid: bigint | undefined }[]
@@ -85,8 +91,8 @@ export class Watches {
   }
   readonly #expected = new Map<string, Expectation>()
   /**
-   * The paths at which a watch on the server can't be removed yet, but may no longer be needed
-   * after the next answer or event. Each path maps to a function that repeats the check.
+   * The paths with a watch that can't be removed from the server yet. The next answer or event for
+   * such a path may make its watch removable. So each path maps to a function that checks again.
    */
   readonly #untidy = new Map<string, () => void>()
   /**
@@ -112,8 +118,9 @@ export class Watches {
   }
 
   /**
-   * Adds the watch that a read has set. `stat` is the result of the read, or undefined if the znode
-   * doesn't exist. If an event for a later change has already arrived, calls the watcher at once.
+   * Adds the one-shot watch that a read has set. `stat` is the result of the read, or undefined if
+   * the znode doesn't exist. The event for a change after the read may have arrived before the
+   * read's answer. In that case, the watcher is called at once instead.
    */
   addOnce(
     kind: OnceKind,
@@ -151,8 +158,9 @@ export class Watches {
   }
 
   /**
-   * Returns the types of watches at this path that can be removed from the server. If a later
-   * answer or event may allow more watches to be removed, `again` is called at that point.
+   * Returns the types of the watches at this path that can be removed from the server. A later
+   * answer or event may make more watches removable. In that case, `again` is called when the
+   * answer or event arrives.
    */
   unneeded(path: string, again: () => void): readonly WatchType[] {
     const used = new Set([...ONCE, ...PERSISTENT_KINDS].filter(kind => this.has(kind, path)))
@@ -244,7 +252,7 @@ export class Watches {
     }
   }
 
-  /** Splits the watches into requests that every server accepts. */
+  /** Returns the requests that restore the watches. Each request is small enough for any server. */
   toRestore(relativeZxid: bigint): readonly SetWatches2Request[] {
     const requests: SetWatches2Request[] = []
     let lists = emptyLists()

@@ -74,10 +74,10 @@ export class Watching {
   }
 
   /**
-   * Sets the recursive watch of a path again after a persistent watch was added there. Before 3.9,
-   * the persistent watch replaces the recursive one on the server. If only one of them can stay, it
-   * must be the recursive watch, because the client can derive the persistent watch's events from
-   * it. Events that occur between the two requests are lost.
+   * Sets a path's recursive watch again after a persistent watch was added at the same path.
+   * Servers before 3.9 keep only one of the two, so the persistent watch has replaced the recursive
+   * one. The client prefers the recursive watch, because its events include those of the persistent
+   * watch. On those servers, events can be lost until the recursive watch is set again.
    */
   async #keepRecursive(path: string): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: WatcherType.persistentRecursive }
@@ -101,8 +101,9 @@ export class Watching {
     }
     const full = this.#chroot.full('removeWatches', path)
     const { session, watches } = this.#driver
-    // One watch on the server may serve several watchers. If others may still need it, remove the
-    // local watchers first, and leave the server's watch to `tidy`.
+    // One watch on the server may serve several watcher functions in this client. If other watchers
+    // may still need the server's watch, remove only the matching functions here. `tidy` then
+    // removes the server's watch if no watcher is left for it.
     const isShared = watch !== undefined || (type !== 'any' && watches.server.covers('data', full))
     if (!isShared) {
       const isLocal = local && session.state === 'connecting'

@@ -135,10 +135,10 @@ export function versionOf(version: number | undefined, asked: Asked): number {
   throw badOptions(`version is ${String(given)}; expected a whole number of 32 bits`, asked)
 }
 
-/** A request whose path is supplied only when it is written. */
+/** A request without its path. The path is supplied later, when the request is serialized. */
 export interface PathRequest {
   readonly type: number
-  /** Writes the request. `path` is the full path on the server. */
+  /** Serializes the request. `path` is the znode's full path on the server. */
   readonly write: (writer: Writer, path: string) => void
 }
 
@@ -151,8 +151,8 @@ export function requestAt<N extends OperationName>(
 }
 
 /**
- * A request that creates a znode. Its operation depends on the kind of znode. Throws ZkError when
- * the options contradict each other.
+ * Builds the request that creates a znode. The opcode depends on the kind of znode. Throws ZkError
+ * if the options contradict each other.
  */
 export function creation(data: Data, options: CreateOptions, asked: Asked): PathRequest {
   const { mode = 'persistent', sequential = false, ttlMs, acl = OPEN } = options

@@ -1,4 +1,7 @@
-/** `vite build dashboard`: the page, in dist/dashboard/. */
+/**
+ * The configuration for `vite build dashboard`, which builds the dashboard page into
+ * dist/dashboard/.
+ */
 import { relative, resolve } from 'node:path'
 import { defineConfig, type UserConfig } from 'vite'
 import { noticesOf } from '../tools/notices.ts'

@@ -57,8 +57,8 @@ export interface ServerPorts {
   readonly clock: Clock
   readonly timers: Timers
   /**
-   * The event loop, whose time is shared fairly between the clients. Without it, requests count as
-   * taking no time, so no request has to wait for its turn.
+   * The event loop. The member uses it to share processing time fairly between the clients. If it
+   * is absent, requests count as taking no time, so none is delayed for fairness.
    */
   readonly loop?: EventLoop
   readonly random: Random
@@ -96,13 +96,13 @@ export interface ServerPorts {
 
 const POLL_MS = 1
 /**
- * How often a member checks on the connections that it is closing to move load to other members.
- * This is longer than `POLL_MS`, because the member is still serving, and each check visits all
- * those connections.
+ * The interval at which a member checks the connections that it is closing in order to move load to
+ * other members. The interval is longer than `POLL_MS`, because the member is still serving
+ * clients, and each check visits all those connections.
  */
 const SHED_POLL_MS = 10
 
-/** A member. It has recovered its data, and accepts connections once `serve` was called. */
+/** A member that has recovered its data. It accepts connections after `serve` has been called. */
 export class Server {
   readonly config: Config
   readonly pipeline: Pipeline
@@ -118,8 +118,8 @@ export class Server {
   /** The present transaction log. A restore or a snapshot starts a new file. */
   #log: LogWriter | undefined = undefined
   /**
-   * Called with the first transaction that a standalone server proposes (see `StandaloneDisk`). It
-   * is cleared after that call.
+   * Called with the first transaction that a standalone server proposes (see `StandaloneDisk`). The
+   * field is cleared after that call.
    */
   #onFirst: StandaloneDisk['onFirst'] = undefined
   #lastLogged: StandaloneDisk['lastLogged'] = undefined
@@ -186,9 +186,9 @@ export class Server {
         ? undefined
         : this.#makeEnsemble(quorum, recovery, member)
     this.snapshots = this.#makeSnapshots(recovery, recovered)
-    // The closures that this constructor creates live as long as the member, and keep alive every
-    // variable that any of them uses. None of them may refer to the loaded database, or its memory
-    // couldn't be freed when another database replaces it.
+    // No closure in this constructor may refer to the loaded database. Otherwise that database
+    // couldn't be freed when another one replaces it. The reason is that the closures share one
+    // scope, which holds every variable that any of them uses, and they live as long as the member.
     const proposals = this.ensemble ?? this.#standalone(recovered.database.lastZxid)
     this.pipeline = this.#makePipeline(recovered.database, proposals)
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
@@ -199,8 +199,8 @@ export class Server {
       handOver: () => {
         const { ensemble } = this
         if (ensemble === undefined) return false
-        // Hand over only if a voter with free disk space can take over. Otherwise the election that
-        // follows would just choose this member again.
+        // Hand over leadership only if a voter with free disk space can take over. Otherwise the
+        // next election would just choose this member again.
         const { learners, ...rest } = ensemble.describe()
         const successors = successorsOf({
           ...rest,
@@ -289,7 +289,10 @@ export class Server {
     this.#whitelist = parseWhitelist(words, this.config.features.readOnlyMode)
   }
 
-  /** Hands over leadership, answers open requests and closes the log. Writes nothing afterwards. */
+  /**
+   * Hands over leadership, answers the pending requests and closes the log. The member writes
+   * nothing after that.
+   */
   async stop(): Promise<void> {
     this.ensemble?.prepareToStop()
     await this.#handOver()
@@ -298,9 +301,9 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // Don't wait for open requests if this member is the leader but accepts no writes, because it
-      // is holding up the whole ensemble. That happens when its hand-over is stuck, or when the
-      // others have just elected it.
+      // If this member is the leader but accepts no writes, it is holding up the whole ensemble. So
+      // close all connections without waiting for their requests. This happens if its hand-over is
+      // stuck, or if the others have just elected it.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
@@ -409,8 +412,8 @@ export class Server {
   }
 
   /**
-   * Creates the proposals of a standalone server, where a transaction is committed as soon as it is
-   * durable.
+   * Returns the `Proposals` implementation for a standalone server, which commits a transaction as
+   * soon as it is durable.
    */
   #standalone(lastZxid: Zxid): Proposals {
     const log = this.#openLog(lastZxid, upTo => {
@@ -443,8 +446,8 @@ export class Server {
       mayHandOver: quorum.leader.autoHandOver,
       moveClients: percentage => {
         const { moveClientsWhenSlow: moved } = quorum
-        // Close busy connections too, because on a slow member, a busy client always has a request
-        // pending.
+        // Close connections with pending requests too, because on a slow member, a busy client
+        // always has a request pending.
         const request = { percentage, exemptsOwners: moved !== 'all', closesBusy: true }
         if (moved !== 'none') void this.#shed(request)
       },
@@ -539,9 +542,9 @@ export class Server {
   }
 
   /**
-   * Handles a full disk, and resolves to whether the write should be tried again. If there is no
-   * other voter, this member deletes its ballast file, so that it can serve for as long as
-   * possible.
+   * Handles a full disk, and resolves to true if the write should be tried again. If there is no
+   * other voter, this member deletes its ballast file, which exists only to reserve disk space.
+   * That lets it serve for as long as possible.
    */
   async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this

@@ -1,4 +1,7 @@
-/** The operator: one lease, one queue, and the watches that fill it. */
+/**
+ * Runs the operator. It holds a lease for leader election, and reconciles the resources that its
+ * Kubernetes watches put into a work queue.
+ */
 
 import { LineLog, parseLogLevel } from '../lib/base/line-log.ts'
 import { findAccount } from '../lib/kubernetes/io/account.ts'

@@ -41,9 +41,15 @@ export interface Candidate extends EnsembleIdentity {
    * those at the end of that timeline.
    */
   readonly contradicts: string | undefined
-  /** True if the archive had no timeline of this ensemble when the archiver asked for the tree. */
+  /**
+   * True if the archive had no timeline of this ensemble when the archiver asked the leader for
+   * `tree`.
+   */
   readonly foundNone: boolean
-  /** The timeline that this archiver wrote before, for an ensemble at the same addresses. */
+  /**
+   * The writer of this archiver's previous timeline, which it wrote for an ensemble at the same
+   * addresses.
+   */
   readonly former: TimelineWriter | undefined
 }
 
@@ -75,14 +81,15 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /**
- * Another archiver counts as stopped after about three of its upload intervals without a write. If
- * that is longer than this time, the silence since its last write counts too. This archiver then
- * waits only for the remainder, but at least this long.
+ * Another archiver counts as stopped if it writes nothing for about three of its upload intervals.
+ * Normally this archiver watches it for that whole period. If the period is longer than this
+ * constant, the time since the other archiver's last write counts towards the period. The wait
+ * still lasts at least as long as this constant.
  */
 const WATCHED_MAX_MS = 20_000
 /**
- * A full copy with more znodes than this is assumed to hold user data. That avoids loading a large
- * copy into memory in addition to the leader's tree.
+ * A full copy with more znodes than this is assumed to hold user data, and isn't loaded to check
+ * that. The leader's tree is already in memory, so loading a large copy would be costly.
  */
 const EMPTY_ZNODES_MAX = 10_000
 
@@ -109,9 +116,9 @@ export async function admit(
 }
 
 /**
- * Finds the last timeline that the candidate's ensemble wrote. An Apache ZooKeeper ensemble has no
- * ensemble id to compare. For such an ensemble, we look for the timeline that contains the oldest
- * znode of its tree.
+ * Finds the last timeline that was written for the candidate's ensemble. An Apache ZooKeeper
+ * ensemble has no ensemble id to compare. In that case, we look for the timeline that contains the
+ * creation of the ensemble's oldest znode.
  */
 async function lastWrittenBy(
   store: Store,
@@ -148,9 +155,9 @@ async function admitAfter(
       return COLLISION
     case 'follows-if-silent':
       if (await areSilent(options, catalog, [parent])) break
-      // If the ensemble may be a clone of the one that owns the archive, refuse it permanently. If
-      // it kept asking, it would be admitted as soon as the original's archiver is silent for a
-      // moment, for example during a restart.
+      // Refuse permanently if this ensemble may be a clone of the ensemble that owns the archive.
+      // Otherwise the clone's archiver would keep trying. It would then be admitted as soon as the
+      // owner's archiver paused for a moment, for example during a restart.
       return refused('whose archiver still writes', succession.mayBeClone)
     case 'follows':
       break
@@ -185,8 +192,9 @@ async function evidenceOf(
 }
 
 /**
- * Whether the archivers of these timelines have stopped writing. An archiver that is connected to a
- * leader writes at least once in every two intervals.
+ * Checks whether the archivers of these timelines have stopped, by waiting to see whether they
+ * write new objects. An archiver that is connected to a leader writes at least once every two
+ * upload intervals.
  */
 async function areSilent(
   { store, intervalMs }: Options,
@@ -216,8 +224,10 @@ async function holdsWitness(
 }
 
 /**
- * Whether the window contains the witness, which is the transaction that wrote the tree's oldest
- * znode. Reads the segment with that transaction, or else the first readable copy after it.
+ * Checks whether `window`, a restorable period of the archive, contains `witness`. The witness is
+ * the transaction that wrote the tree's oldest znode. The search begins in the segment that covers
+ * the witness's zxid. If that fails, it continues in the first readable full copy that was taken at
+ * or after that zxid.
  */
 async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
   const at = witness.zxid
@@ -240,10 +250,10 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
 }
 
 /**
- * Whether the timelines in `line` hold data that the candidate lacks. This check is for a candidate
- * whose tree has no persistent znode by which its origin could be traced. Such a tree isn't
- * necessarily new: it may have been restored from a backup in which all znodes had been deleted. In
- * that case, the stat of its root still counts those deletions.
+ * Checks whether the timelines in `line` hold data that the candidate ensemble lacks. This check is
+ * used if none of the candidate's persistent znodes can be traced to those timelines. A tree
+ * without such znodes isn't necessarily new. It may have been restored from a backup that was taken
+ * after all znodes had been deleted. The Stat of its root then still counts those deletions.
  */
 async function lacksData(
   store: Store,
@@ -267,10 +277,11 @@ async function lacksData(
 }
 
 /**
- * Writes the owner record for a new timeline. Returns false if another owner record has appeared
- * since `catalog` was read. Each archiver writes its record before it lists the others, so if two
- * claim the archive at once, at least one sees the other's record. We don't use a conditional write
- * for this, because some stores ignore the condition.
+ * Claims the archive by writing the owner record of a new timeline. Returns false if another owner
+ * record has appeared since `catalog` was read. Each archiver writes its own record before it lists
+ * the records of others. So if two archivers claim the archive at once, at least one sees the
+ * other's record. We don't use a conditional write for this, because some stores ignore the
+ * condition.
  */
 export async function claim(
   store: Store,

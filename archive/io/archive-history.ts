@@ -1,4 +1,7 @@
-/** Restores states from an archive, and verifies its chains (archive.md "Restoring"). */
+/**
+ * Restores past states from an archive (archive.md "Restoring"). It also verifies that a chain,
+ * which is a full copy and the segments after it, can be restored.
+ */
 
 import { groupBy } from '../../lib/base/node-20.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
@@ -32,8 +35,9 @@ import {
 import { readCatalog } from './read-catalog.ts'
 
 /**
- * How many segments are fetched in advance. A day's chain can have 17,000 small segments, and each
- * request takes tens of milliseconds.
+ * The maximum number of segments that are fetched in advance. Fetching them one by one would be
+ * slow: a day's transactions can fill 17,000 small segments, and each request takes tens of
+ * milliseconds.
  */
 const FETCHED_AHEAD = 16
 const FETCHED_AHEAD_BYTES: number = 16 << 20
@@ -117,16 +121,17 @@ export async function replayChain(
 }
 
 /**
- * Verifies a chain by restoring it. If there is a later full copy, the chain is restored up to that
- * copy and must give the same tree. Otherwise it is restored to the end of the window. Rejects with
- * ArchiveError.
+ * Verifies a chain (`copy` and the segments after it) by restoring it. If there is a later full
+ * copy, the chain is restored up to that later copy, and both must give the same tree. Otherwise
+ * the chain is restored up to the last transaction of `window`. Rejects with ArchiveError.
  */
 export async function verifyChain(store: Store, window: Window, copy: Copy): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
   const target: Target = next === undefined ? NEWEST : { kind: 'zxid', zxid: next.zxid }
   const { database } = await replayChain(store, chainFrom(window, copy), target)
-  // Ignore a damaged manifest of the next copy. That damage belongs to the next copy's chain, and
-  // not to this one.
+  // The restored tree is compared with the digest in the manifest of the next full copy. If that
+  // manifest is damaged, skip the comparison. The damage affects only a restore that starts from
+  // the next copy.
   const manifest = next && (await readManifest(store, next).catch(unlessDamage))
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
@@ -135,16 +140,16 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
 }
 
 /**
- * A transaction's time may be this much earlier than that of the transaction before it without
- * causing an error. Small steps back are normal, because the clocks of two leaders differ.
+ * How far the time may step back from one transaction to the next without causing an error. Small
+ * steps back are normal, because the clocks of two leaders differ.
  */
 const STEP_BACK_TOLERATED_MS = 5000
 
 /**
- * Throws if the replay has stopped at a transaction whose timestamp is far ahead of the
- * transactions after it, which means that the leader's clock was wrong. A restore to a time stops
- * at the first transaction with a later timestamp, so it would silently end long before the
- * requested moment.
+ * Throws if a restore to a time has stopped too early because the leader's clock was wrong. Such a
+ * restore stops at the first transaction whose timestamp is later than the requested time. If that
+ * timestamp is far ahead of the timestamps after it, the restore would silently end long before the
+ * requested time.
  */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
@@ -202,8 +207,9 @@ export class ArchiveHistory implements History {
       } catch (error) {
         if (!isDamage(error)) throw error
         first ??= error
-        // Fall back to an older full copy only if the damaged object belongs to this full copy. A
-        // damaged segment would be needed for a restore from the older copy too.
+        // Fall back to an older full copy only if the damaged object is part of this full copy. If
+        // a segment is damaged, an older copy doesn't help, because its restore needs the same
+        // segment.
         const { object } = error
         if (![chain.copy, snapshotOfCopy(chain.copy)].some(each => object?.endsWith(keyOf(each))))
           break
@@ -230,8 +236,9 @@ export class ArchiveHistory implements History {
   }
 
   /**
-   * Reads the windows of one history, and passes on each transaction only once. The windows can
-   * overlap if two archivers have each begun a timeline.
+   * Passes the transactions of one history to `reader`, without duplicates. Each of the `windows`
+   * is a period that can be restored. Windows can overlap if two archivers have each begun a
+   * timeline.
    */
   async #readOnce(
     windows: readonly Window[],

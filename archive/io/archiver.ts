@@ -1,4 +1,7 @@
-/** The archiver, which runs the recorder and the maintenance, and reports their combined status. */
+/**
+ * The archiver runs the `Recorder`, which stores transactions, and the `Maintenance`, which makes
+ * full copies and checks the store. It reports their combined status.
+ */
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { timeText } from '../target.ts'
@@ -15,7 +18,8 @@ export type ArchiverOptions = RecorderOptions & MaintenanceOptions
  */
 const LAST_WRITES_MS = 20_000
 /**
- * How long a problem may last before it is reported. An election or a slow request takes less time.
+ * How long a problem may last before it is reported. This is longer than an election or a slow
+ * request takes.
  */
 const TOLERATED_MS = 10_000
 
@@ -35,8 +39,8 @@ export class Archiver {
   }
 
   /**
-   * Works until `stop`. Returns whether the store has all transactions that have arrived. Rejects
-   * only after an internal error.
+   * Runs the archiver until `stop` is aborted. Returns whether the store has all transactions that
+   * have arrived. Rejects only after an internal error.
    */
   async run(stop: AbortSignal): Promise<boolean> {
     const signal = AbortSignal.any([stop, this.#outbox.fault])
@@ -92,14 +96,14 @@ export class Archiver {
   }
 
   /**
-   * The earliest time that can be restored. Expired copies don't count, because an archiver may
-   * delete them at any moment.
+   * Returns the earliest time that can be restored. Expired full copies are ignored, because an
+   * archiver may delete them at any moment.
    */
   #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
     const sinceMs = Date.now() - this.#options.retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
-    // While the store can't be checked, the list of copies may be outdated, and the oldest ones may
-    // be gone. So don't report any time before the start of the retention window as restorable.
+    // While the store can't be checked, `copiesMs` may be outdated, and the oldest full copies may
+    // have been deleted. So report only times within the retention period as restorable.
     return failure?.reason === 'StoreFails' ? Math.max(fromMs, sinceMs) : fromMs
   }
 
@@ -123,8 +127,8 @@ export class Archiver {
     if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
     if (failure !== undefined) return failure
     if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
-    // Report lost backups only until the next full copy. If the alert stayed on for the whole
-    // retention period, it would hide the next fault.
+    // Report lost backups only until the next full copy is stored. If this report stayed on for the
+    // whole retention period, it would hide any new fault.
     const damage = findings?.olderDamage ?? (findings?.soundMs.length === 1 ? loss : undefined)
     if (damage !== undefined) {
       const message = `${damage}; the newest full copy and what follows it are sound`

@@ -9,8 +9,8 @@ import { fullObjectName, type Store } from '../store.ts'
 import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
 
 /**
- * A check reads at most this many new segments. With the default interval, the archiver writes 12
- * segments per minute.
+ * The maximum number of new segments that one check reads. This is about five minutes' worth,
+ * because the archiver writes 12 segments per minute at the default interval.
  */
 const SEGMENTS_READ_MAX = 64
 /**
@@ -37,14 +37,17 @@ export function listedFault({ listed, location }: Catalog, named: Named): Archiv
 
 export class ChainCheck {
   readonly #store: Store
-  /** The size and time of each object at the last successful check. */
+  /** The size and modification time that each object had at the last successful check. */
   #passed: ReadonlyMap<string, string> = new Map()
 
   constructor(store: Store) {
     this.#store = store
   }
 
-  /** Tests the newest chain of the timeline, and returns its window. Rejects with ArchiveError. */
+  /**
+   * Checks the timeline's newest full copy and the segments that follow it. Returns the restorable
+   * period (`Window`) that they belong to. Rejects with ArchiveError.
+   */
   async run(catalog: Catalog, { windows, isEndLost, holes }: Timeline): Promise<Window> {
     const store = this.#store
     const window = windows.at(-1)

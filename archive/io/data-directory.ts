@@ -65,9 +65,9 @@ export async function earlierRestore(dataDir: string): Promise<Restored | undefi
 }
 
 /**
- * Writes the state into a directory, which must hold no data yet. `version-2` is created
- * atomically. The state gets a zxid in a new, higher epoch. Otherwise the members would refuse
- * clients that have seen a later zxid in the original ensemble.
+ * Writes a restored state into a data directory, which must hold no data yet. The folder
+ * `version-2` is created atomically. The state gets a zxid in a new, higher epoch. With its old
+ * zxid, the members would refuse clients that have seen a later zxid in the original ensemble.
  */
 export async function writeDataDirectory(
   dataDir: string,

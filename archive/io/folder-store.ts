@@ -26,9 +26,9 @@ export class FolderStore implements Store {
       for (let attempt = 1; ; attempt++) {
         const found = await this.#listOnce(prefix, after)
         const objects = found.filter(each => each !== undefined)
-        // List the folder again if a file was deleted during the listing. That file may be a mark
-        // (the record of an idle period) that was just replaced by a newer one, and the listing
-        // would then contain neither.
+        // List the folder again if a file was deleted during the listing. The deleted file may have
+        // been a mark, which is a file that records an idle period. The archiver replaces each mark
+        // with a newer one, so this listing could miss both the old and the new mark.
         if (objects.length === found.length || attempt === LISTINGS_MAX) return objects
       }
     })
@@ -53,7 +53,9 @@ export class FolderStore implements Store {
     return objects
   }
 
-  /** Returns the size and time of a file, or undefined if it was deleted meanwhile. */
+  /**
+   * Returns the size and modification time of a file, or undefined if the file no longer exists.
+   */
   async #describe(key: string): Promise<Listed | undefined> {
     const found = await stat(this.#path(key)).catch(unlessMissing)
     return found && { key, bytes: found.size, writtenMs: Math.floor(found.mtimeMs), isCold: false }
@@ -94,8 +96,8 @@ export class FolderStore implements Store {
   async remove(key: string): Promise<void> {
     const path = this.#path(key)
     await this.#call(key, () => rm(path, { force: true }))
-    // Remove a timeline's empty folders together with its header, which is the last file to be
-    // deleted.
+    // `timeline.json` is the last file to be deleted from a timeline (one continuous history in the
+    // archive). So remove the timeline's empty folders along with that file.
     if (!key.endsWith('/timeline.json')) return
     for (const name of ['copies', 'segments', 'marks', '']) {
       await rmdir(join(dirname(path), name)).catch(() => undefined)
@@ -124,8 +126,8 @@ export class FolderStore implements Store {
 }
 
 /**
- * Deletes old temporary files. An archiver that was killed may have left most of a full copy
- * behind.
+ * Deletes old temporary files. They can be large, because an archiver may have been killed while it
+ * was writing a full copy of the tree.
  */
 async function removeAbandoned(folder: string): Promise<void> {
   for (const name of (await readdir(folder)).filter(each => UNFINISHED.test(each))) {

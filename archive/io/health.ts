@@ -17,13 +17,15 @@ import { ChainCheck, chainObjects, listedFault } from './chain-check.ts'
 import { ownersVersion } from './read-catalog.ts'
 
 export interface HealthFindings {
-  /** The times of the full copies that are newer than every object known to be damaged. */
+  /** The times of the usable full copies, which are those that come after all known damage. */
   readonly soundMs: readonly number[]
   readonly newest: Copy
   /** When the newest chain was last verified by a test restore. */
   readonly verifiedMs: number
   /**
-   * What is wrong with the chain before the newest one. It is reported until the next full copy.
+   * Damage that affects only older restore points: either a gap before the only usable full copy,
+   * or a failed test restore from the second-newest full copy. It is reported until the next full
+   * copy is taken.
    */
   readonly olderDamage: string | undefined
 }
@@ -40,10 +42,10 @@ export class Health {
   readonly #name: string
   readonly #check: ChainCheck
   #findings: HealthFindings | undefined = undefined
-  /** Key of the copy that was the newest at the last verification. */
+  /** The key of the full copy that was the newest at the time of the last test restore. */
   #verified = ''
   #verifiedUntilMs = 0
-  /** Keys of copies whose chains could not be restored. */
+  /** The keys of the full copies from which a test restore has failed. */
   readonly #damaged = new Set<string>()
   #owners = ''
   /**
@@ -60,16 +62,17 @@ export class Health {
   }
 
   /**
-   * The result of the last verification, or undefined if the newest chain is damaged or not yet
-   * verified.
+   * The result of the last test restore. Undefined if the newest chain (a full copy and the
+   * segments after it) is damaged, or hasn't been verified yet.
    */
   get findings(): HealthFindings | undefined {
     return this.#findings
   }
 
   /**
-   * A quick check that lists only the owner records and the newest chain. Returns false if the
-   * whole archive should be examined. `confirmed` is the last zxid that the store has acknowledged.
+   * Checks quickly whether the archive still looks as expected. It lists only the folder `OWNERS`,
+   * this timeline's full copies and its newest segments. Returns false if the whole archive should
+   * be examined. `confirmed` is the last zxid that the store has acknowledged.
    */
   async isUnchanged(confirmed: Zxid): Promise<boolean> {
     const store = this.#store
@@ -83,7 +86,10 @@ export class Health {
     return (await this.#checked(catalog, confirmed).catch(unlessDamage)) !== undefined
   }
 
-  /** Rejects with ArchiveError if the newest chain is damaged, or if the store fails. */
+  /**
+   * Checks that the newest full copy and the segments after it can be restored. Rejects with
+   * ArchiveError if they are damaged, or if the store fails.
+   */
   async examine(catalog: Catalog, confirmed: Zxid): Promise<void> {
     try {
       const { timeline, window } = await this.#checked(catalog, confirmed)
@@ -113,7 +119,7 @@ export class Health {
     throw damaged(place, `cannot be restored: objects up to ${hex(confirmed)} are missing`)
   }
 
-  /** Restores the newest chain, and the one before it. */
+  /** Runs a test restore from the newest full copy, and another from the copy before it. */
   async #verify(
     catalog: Catalog,
     { holes }: Timeline,
@@ -122,12 +128,13 @@ export class Health {
     const [newest = window.copies[0], ...older] = window.copies.toReversed()
     await verifyChain(this.#store, window, newest)
     let olderDamage = older.length === 0 ? holes.at(-1) : undefined
-    // Verify all chains back to the one that was verified last, because a second archiver may have
-    // added several copies since then.
+    // Also test the older full copies, back to the one that was the newest at the last test. There
+    // may be several, because a second archiver may have added copies since then.
     const count = older.findIndex(each => keyOf(each) === this.#verified) + 1
     for (const copy of older.slice(0, Math.max(1, count))) {
-      // Skip chains that a lifecycle rule has moved to cold storage. They don't count as damaged,
-      // because taking another full copy wouldn't change anything.
+      // Skip a full copy if a lifecycle rule of the store has moved it or its segments to cold
+      // storage. Don't report that as damage, because the remedy for damage is a new full copy,
+      // which wouldn't help here.
       if (isCold(catalog, window, copy)) continue
       await verifyChain(this.#store, window, copy).catch((error: unknown) => {
         if (!isDamage(error)) throw error

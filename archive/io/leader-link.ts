@@ -24,17 +24,20 @@ export interface LeaderLinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
   upToDate(link: Link, tree: ReceivedTree | undefined): void
   /**
-   * Called once all messages received so far have been delivered, provided that the leader has a
-   * quorum.
+   * Called each time the messages received from the leader have been handled. It is not called
+   * before UPTODATE, which shows that the leader has a quorum.
    */
   heard(link: Link): void
 }
 
-/** How a link presents itself to the leader. */
+/** What the archiver tells the leader when it connects as a learner. */
 export interface LearnerRequest {
   /** A server id that no other open link uses. */
   readonly serverId: bigint
-  /** Where to continue. If it is undefined, the link asks for the whole tree. */
+  /**
+   * The last position that the archive already has. The leader should send the transactions after
+   * it. If it is undefined, the archiver asks for the whole tree.
+   */
   readonly tip: Tip | undefined
 }
 
@@ -105,14 +108,14 @@ export class Link {
 }
 
 /**
- * The pause between attempts. The archiver must reconnect soon after an election. Apache's leader
- * keeps only its last 500 transactions in memory, so a late archiver could no longer get the ones
- * it has missed.
+ * The pause between attempts to connect. It is short, because the archiver must reconnect soon
+ * after an election. Apache's leader keeps only its last 500 transactions in memory. If the
+ * archiver reconnects too late, it can no longer get the transactions that it has missed.
  */
 const REDIAL_MS = 200
 /**
- * After this many rounds, the archiver dials ten times less often, because a leader that refuses
- * the archiver logs every attempt.
+ * After this many attempts at each address, the archiver waits ten times as long between attempts.
+ * A leader that refuses the archiver logs every attempt, and fast retries would flood its log.
  */
 const QUICK_ROUNDS = 50
 

@@ -43,20 +43,20 @@ export interface MaintenanceReport {
   readonly findings: HealthFindings | undefined
   readonly failure: Failure | undefined
   readonly fork: Fork | undefined
-  /** Describes backups that were deleted before they expired. */
+  /** A message that reports backups that were deleted before they expired, if there are any. */
   readonly loss: string | undefined
   readonly warning: string | undefined
   readonly nextCopyMs: number | undefined
   readonly requests: ArchiverStatus['requests']
 }
 
-/** What is known about the timeline of one writer. */
+/** The maintenance state of the timeline that `writer` writes. */
 interface TimelineState {
   readonly writer: TimelineWriter
   readonly health: Health
   /**
-   * The time of the last full copy, from which the schedule counts. Undefined until the first
-   * check.
+   * The time of the last full copy. The next copy is scheduled from this time. It is undefined
+   * until the store has been checked for the first time.
    */
   copiedMs?: number | undefined
   /** Why the last check failed, or undefined if it passed. */
@@ -70,8 +70,9 @@ interface TimelineState {
 const POLL_MS = 250
 const REQUESTS_MAX = 100
 /**
- * Limits how often the whole archive is listed. A listing of a large archive takes many requests,
- * so listings are spaced out until they average this many requests per check interval.
+ * Limits how often the whole archive is listed. On average, listings may cost this many requests to
+ * the store per check interval. A large archive takes many requests to list, so it is listed less
+ * often.
  */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
@@ -83,8 +84,8 @@ export class Maintenance {
   readonly #retention: RetentionAgreement
   readonly #requests = new Map<string, CopyStatus | null>()
   /**
-   * Delays the retries of a failed full copy. Each attempt can be expensive, because the leader may
-   * have to send its whole tree.
+   * The growing delay before a failed full copy is retried. Each attempt can be expensive, because
+   * the leader may have to send its whole tree.
    */
   readonly #copyBackoff: Backoff = new Backoff(1000, 1_800_000)
   readonly #checkBackoff: Backoff
@@ -114,8 +115,8 @@ export class Maintenance {
   }
 
   /**
-   * Requests a full copy that includes everything committed so far. Repeating a request with the
-   * same name does nothing.
+   * Requests a full copy that includes everything committed so far. `name` identifies the request,
+   * so a second call with the same name does nothing.
    */
   request(name: string): void {
     const requests = this.#requests
@@ -144,8 +145,8 @@ export class Maintenance {
     if (!this.#recorder.canCopy || performance.now() < this.#notBeforeMs.copy) return false
     if (checkFailure?.reason === 'VerificationFailed') return true
     if (copiedMs === undefined) return false
-    // If the last copy is dated in the future, a clock was ahead. Take a new copy instead of
-    // waiting for that date.
+    // If the last full copy has a date in the future, the clock was ahead when that copy was taken.
+    // Take a new copy now instead of waiting for that date.
     const isInFuture = copiedMs > Date.now() + CLOCK_SKEW_MS
     const isAsked = [...this.#requests.values()].includes(null)
     return isAsked || isInFuture || Date.now() >= this.#options.schedule(copiedMs)
@@ -155,8 +156,9 @@ export class Maintenance {
     const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
       const status = await this.#storeCopy(state)
-      // Have the header and the owner record written again, so that a lifecycle rule of the store
-      // doesn't delete them as old while the timeline is still in use.
+      // Clear `hasRecords`, so that the next check rewrites the timeline's header and owner record.
+      // The store may have a lifecycle rule that deletes old objects. Rewriting the two keeps them
+      // from being deleted while the timeline is still in use.
       Object.assign(state, { copyFailure: undefined, hasRecords: false })
       this.#pruner.retry()
       this.#notBeforeMs.listing = 0
@@ -208,7 +210,10 @@ export class Maintenance {
     }
   }
 
-  /** Lists the whole archive. */
+  /**
+   * Lists the whole archive, and uses the listing to check this archiver's timeline and to delete
+   * expired objects.
+   */
   async #examine(state: TimelineState): Promise<void> {
     const { store, checkMs } = this.#options
     const { writer, health } = state
@@ -234,22 +239,22 @@ export class Maintenance {
       await health.examine(catalog, confirmed)
       state.copiedMs ??= health.findings?.newest.timeMs
     } finally {
-      // Delete expired objects even if the check has failed. The cause may be that the store is
-      // full, and it then accepts no writes until space is freed.
+      // Delete expired objects even if the check has failed. The check may have failed because the
+      // store is full, and a full store accepts no writes until space is freed.
       if (own) await this.#pruner.run(catalog, own, { ...terms, history: own.history })
     }
   }
 
   /**
-   * Deletes the predecessor's expired objects, in case the store is too full for the first copy of
-   * a new timeline.
+   * Deletes the expired objects of the previous timeline while a new timeline is waiting to begin.
+   * This frees space, in case the store is too full for the new timeline's first full copy.
    */
   async #prunePredecessor(): Promise<void> {
     const { store, checkMs } = this.#options
     const { blocked } = this.#recorder
     const name = blocked?.parent?.timeline
     if (name === undefined) return
-    // Ignore errors here, because the outbox already reports a failing store.
+    // Ignore errors here. If the store is failing, the write queue (`Outbox`) already reports that.
     const catalog = await readCatalog(store).catch(() => undefined)
     const parent = catalog && timelineIn(catalog, name)
     if (catalog && parent) {

@@ -27,15 +27,15 @@ import type { EnsembleAccess } from './leader-link.ts'
 
 export interface MemberAccess extends EnsembleAccess {
   /**
-   * Adds the addresses from the `server.N` lines that a leader has sent. This is needed because a
-   * reconfig may replace all members.
+   * Adds the addresses from the `server.N` lines that a leader has sent. The archiver needs these
+   * addresses because a reconfig may replace all the members that it knew.
    */
   readonly learn: (text: string) => void
 }
 
 /**
- * How long the leader may be silent if no zoo.cfg is given. This is `syncLimit` ticks in the usual
- * configuration.
+ * How long the archiver tolerates silence from the leader when no zoo.cfg is given. The value
+ * equals `syncLimit` ticks in the usual configuration.
  */
 const SILENT_MS = 10_000
 
@@ -63,14 +63,18 @@ function learning(
   }
 }
 
-/** Creates the access to an ensemble that uses neither TLS nor SASL between its members. */
+/**
+ * Returns the connection settings for an ensemble whose members use neither TLS nor SASL with each
+ * other.
+ */
 export function membersAt(addresses: readonly HostPort[]): MemberAccess {
   return learning(() => addresses, { security: PLAINTEXT, silentMs: SILENT_MS })
 }
 
 /**
- * Creates the access to an ensemble from the zoo.cfg of any member. The `server.N` lines are read
- * again each time the archiver looks for the leader. Rejects with ConfigError or ArchiveError.
+ * Reads the connection settings for an ensemble from the zoo.cfg of any member. The `server.N`
+ * lines are read again each time the archiver looks for the leader. Rejects with ConfigError or
+ * ArchiveError.
  */
 export async function membersOf(
   zooCfg: string,
@@ -140,9 +144,9 @@ function serverLines(zooCfg: string): string {
 }
 
 /**
- * Parses a member's zoo.cfg. Parsing needs a `myid`, which the archiver doesn't have, so it
- * pretends to be one of the members. It tries each member's id in turn, because parsing fails if
- * the file's client port contradicts that member's `server.N` line.
+ * Parses a member's zoo.cfg. The parser needs a `myid`, and the archiver has none, so it borrows
+ * the id of a member. With the wrong id, parsing can fail because the file's client port differs
+ * from the one in that id's `server.N` line. So each member's id is tried in turn.
  */
 function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
   const readAs = (id: string | undefined): Config => {

@@ -33,7 +33,10 @@ import type { SegmentLog } from '../segment-log.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { type Chunks, fullObjectName, type Store } from '../store.ts'
 
-/** Higher compression levels take twice as long, and save only a few percent. */
+/**
+ * Use a low compression level, because higher levels take twice as long and save only a few
+ * percent.
+ */
 const GZIP = { level: 2, chunkSize: 256 << 10 } as const
 const NEWLINE = 0x0a
 
@@ -58,9 +61,9 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
 }
 
 /**
- * Writes a header or an owner record. Unlike other objects, it isn't read back, because a second
- * archiver may overwrite it with different content. If the write is lost, the next listing reveals
- * that.
+ * Writes a header or an owner record. Other objects are read back after writing, but these two
+ * aren't, because a second archiver may overwrite them with different content. If the store loses
+ * the write, the next listing of the store reveals that.
  */
 export function writeHeader(
   store: Store,
@@ -91,9 +94,9 @@ export function packSegment(
 }
 
 /**
- * Whether the transaction `before` is the one that the segment says it follows. Any encoding of
- * that transaction is accepted, because two archivers of one timeline may have received it encoded
- * differently.
+ * Checks whether `before` is the transaction that the segment names as its predecessor. The same
+ * transaction can be encoded in several ways, and two archivers of one timeline may have received
+ * different encodings. So any encoding is accepted.
  */
 export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields
@@ -172,7 +175,7 @@ export async function readManifest(store: Store, copy: Copy): Promise<CopyFields
   return parseRecord(copy, await readAll(store, keyOf(copy)), fullObjectName(store, keyOf(copy)))
 }
 
-/** Compares the checksum of a snapshot, without building its tree. */
+/** Verifies a snapshot against the checksum in its manifest, without building its tree. */
 export async function checkSnapshot(store: Store, copy: Copy, manifest: CopyFields): Promise<void> {
   const key = keyOf(snapshotOfCopy(copy))
   const hash = createHash('sha256')

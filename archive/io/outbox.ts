@@ -22,7 +22,7 @@ export class Outbox {
     this.#signal = signal
   }
 
-  /** Memory that the waiting writes hold. */
+  /** The memory that the queued writes occupy. */
   get bytes(): number {
     return this.#bytes
   }
@@ -33,8 +33,9 @@ export class Outbox {
   }
 
   /**
-   * Aborts if a write throws an error that isn't the store's, such as a failed assertion. A retry
-   * wouldn't help, and later writes depend on the failed one, so nothing more is written.
+   * A signal that is aborted when a write fails with an error that doesn't come from the store,
+   * such as a failed assertion. A retry wouldn't help. Nothing more is written after that, because
+   * later writes depend on the failed one.
    */
   get fault(): AbortSignal {
     return this.#fault.signal

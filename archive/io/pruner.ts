@@ -21,8 +21,9 @@ export interface PrunerOptions {
 }
 
 /**
- * The retention period that this archiver applies, and the id of its ensemble's history. If a
- * timeline of another history was promised a longer retention, that longer one applies to it.
+ * The retention period that this archiver applies, and the id of the history that it is archiving.
+ * The archive may also hold backups of other histories. If those were recorded with a longer
+ * retention period, the longer period applies to them.
  */
 interface OwnWindow {
   readonly history: string | undefined
@@ -30,8 +31,8 @@ interface OwnWindow {
 }
 
 /**
- * The pause after the store has refused a delete. It is long, because each attempt first verifies a
- * chain by restoring it.
+ * The pause after the store has refused a delete. The pause is long because each attempt is
+ * expensive: it first verifies a backup by restoring it.
  */
 const REFUSED_PAUSE_MS = 3_600_000
 
@@ -39,7 +40,10 @@ export class Pruner {
   readonly #options: PrunerOptions
   readonly #leaderClock: RemoteClock
   readonly #storeClock: RemoteClock = new RemoteClock()
-  /** Faults of chains, by the key of their copy. */
+  /**
+   * The error for each backup that has failed verification, by the store key of the backup's full
+   * copy.
+   */
   readonly #damaged = new Map<string, string>()
   #failure: string | undefined = undefined
   readonly #backoff: Backoff = new Backoff(1000, REFUSED_PAUSE_MS)
@@ -89,8 +93,9 @@ export class Pruner {
    */
   #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock
-    // Ignore the leader's clock if there has been no transaction for a whole retention period,
-    // because the state hasn't changed in that time.
+    // We learn the leader's time from its transactions. Ignore that clock if there has been no
+    // transaction for a whole retention period. That is safe, because the ensemble's data hasn't
+    // changed in that time.
     const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
     return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
   }

@@ -1,4 +1,7 @@
-/** Lists an archive, and reads the records that name the owners of its timelines. */
+/**
+ * Lists the contents of an archive. Also reads each timeline's `OwnerRecord`, which says who owns
+ * that timeline.
+ */
 import { type Catalog, catalogOf, type Timeline } from '../catalog.ts'
 import { unlessDamage } from '../errors.ts'
 import { OWNERS, parseKey, ROOT } from '../names.ts'
@@ -35,8 +38,9 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     })
     return listed
   }
-  // Read the owner records before listing the timelines. A record stops being `pending` only after
-  // its timeline's first copy is stored, so in this order the listing is sure to include that copy.
+  // Read the owner records before listing the timelines. An owner record is `pending` until the
+  // first full copy of its timeline has been stored. So if a record that we read isn't pending, the
+  // later listing is sure to include that copy.
   const catalog = catalogOf(
     store.location,
     [...(await read(OWNERS)), ...(await read(ROOT))],

@@ -1,7 +1,7 @@
 /**
- * Follows the leader, and writes what it commits into a timeline (archive.md "The archiver"). The
- * members never wait for the recorder: if the store falls behind, the recorder disconnects from the
- * leader.
+ * Follows the leader, and writes the committed transactions into a timeline of the archive
+ * (archive.md "The archiver"). The members never wait for the recorder. If uploads to the store
+ * fall behind, the recorder disconnects from the leader.
  */
 import { randomInt } from 'node:crypto'
 import { Backoff } from '../../lib/base/backoff.ts'
@@ -44,12 +44,14 @@ import { TimelineWriter } from './timeline-writer.ts'
 export interface RecorderOptions extends Claimant {
   readonly store: Store
   readonly ensemble: EnsembleAccess
-  /** Called with the `server.N` lines of each leader. */
+  /**
+   * Called with the ensemble's `server.N` lines each time the recorder has caught up with a leader.
+   */
   readonly onMembers: (text: string) => void
   /** A transaction waits at most this long before it is sent to the store. */
   readonly intervalMs: number
   readonly retentionMs: number
-  /** Time between two checks of the store. */
+  /** The interval between two checks of the archive's store. */
   readonly checkMs: number
   /** The memory limit for compressed segments that are waiting to be written to the store. */
   readonly bufferBytes: number
@@ -63,7 +65,7 @@ export interface Instant {
 }
 
 export interface RecorderReport {
-  /** When a leader with a quorum was last heard. */
+  /** When the recorder last heard from a leader that has a quorum. */
   readonly heard: Instant | undefined
   /** The store contains every transaction that had arrived by this time. */
   readonly caughtUp: Instant | undefined
@@ -78,8 +80,9 @@ export interface RecorderReport {
  */
 const LAST_READS_MS = 200
 /**
- * An archiver that wasn't allowed to write to the archive tries again after this many check
- * intervals, even if no owner record has changed.
+ * An archiver that is refused access to the archive tries again when the archive's owner records
+ * change. It checks them every `checkMs`. After this many checks, it tries again even if nothing
+ * has changed.
  */
 const REFUSED_CHECKS = 60
 
@@ -88,30 +91,38 @@ export class Recorder {
   readonly #options: RecorderOptions
   readonly #outbox: Outbox
   /**
-   * The ids with which the archiver connects to the leader. They are reused for every connection,
-   * because Apache's leader keeps metrics for each id that it has ever seen, and new ids would make
-   * those grow without limit.
+   * The server ids with which the archiver connects to the leader. All connections reuse these ids,
+   * because Apache's leader keeps metrics for each id that it has ever seen. If each connection had
+   * a new id, the number of those metrics would grow without limit.
    */
   readonly #serverIds = { transactions: newServerId(), copies: newServerId() }
-  /** Delays retries after a refusal, because each attempt makes the leader send its whole tree. */
+  /**
+   * Delays the next attempt after the archiver was refused a new timeline. Each attempt makes the
+   * leader send its whole tree.
+   */
   readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
   #writer: TimelineWriter | undefined = undefined
   /**
-   * The most recent writer whose timeline is known to belong to this ensemble. That is known once a
-   * leader has continued the timeline, or once the timeline has been admitted as a new one.
+   * The most recent writer whose timeline is known to belong to this ensemble. That is known after
+   * the ensemble's leader has continued the timeline, or after admission.ts has allowed the
+   * timeline to begin.
    */
   #proven: TimelineWriter | undefined = undefined
-  /** The current link, once it has caught up with the leader. */
+  /**
+   * The current connection to the leader. It is set only after the recorder has caught up with that
+   * leader.
+   */
   #link: Link | undefined = undefined
   #identity: EnsembleIdentity | undefined = undefined
   /**
-   * Set if the leader could not continue a timeline. It holds that timeline's writer and the
-   * reason.
+   * Set if the leader's history doesn't continue the archived timeline. The field holds that
+   * timeline's writer and the reason.
    */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
   /**
-   * How the newest timeline relates to the others, if it was admitted as the successor of another
-   * timeline.
+   * The position of the newest timeline among the archive's timelines, such as which ones it
+   * follows. The field is set only if the newest timeline was accepted as the successor of another
+   * one.
    */
   #succession: TimelinePlacement | undefined = undefined
   #refusal: string | undefined = undefined
@@ -127,7 +138,10 @@ export class Recorder {
     this.#outbox = outbox
   }
 
-  /** The timeline in the store that is known to be this ensemble's. */
+  /**
+   * Returns the current writer if its timeline exists in the store and is known to belong to this
+   * ensemble.
+   */
   get timeline(): TimelineWriter | undefined {
     const writer = this.#writer
     return writer === this.#proven && writer?.stored !== undefined ? writer : undefined
@@ -138,8 +152,9 @@ export class Recorder {
   }
 
   /**
-   * If a new timeline can't begin because writes to the store are failing, this says how it relates
-   * to the existing timelines. Otherwise it is undefined.
+   * While writes to the store are failing, returns the position among the archive's timelines that
+   * the new timeline is waiting to take. Returns undefined if writes succeed, or if no timeline was
+   * accepted as the successor of another one.
    */
   get blocked(): TimelinePlacement | undefined {
     return this.#outbox.failure === undefined ? undefined : this.#succession
@@ -151,7 +166,10 @@ export class Recorder {
     return { heard, caughtUp, linkFailure: this.#linkFailure, refusal: this.#refusal }
   }
 
-  /** Records until `signal` aborts. Resolves once everything that has arrived is in the outbox. */
+  /**
+   * Runs the recorder until `signal` aborts. Resolves once everything received so far is queued for
+   * upload in the outbox.
+   */
   async run(signal: AbortSignal): Promise<void> {
     const alarm = setInterval(() => this.#tick(), this.#options.intervalMs)
     const stopped = new Promise(resolve => signal.addEventListener('abort', resolve))
@@ -160,8 +178,9 @@ export class Recorder {
     // attempt may make the leader send its whole tree, which is expensive.
     const backoff = new Backoff(100, 60_000)
     while (!signal.aborted) {
-      // Before connecting again, wait until the pending uploads have finished. They may include a
-      // tree, and the new link could bring a second one, which would double the memory use.
+      // Before connecting again, wait until the pending uploads have finished. One of them may be a
+      // whole tree. The leader could send another tree over the new connection, which would double
+      // the memory use.
       if (this.#isFull || this.#writer?.stored === undefined) await drained()
       if (this.#writer === undefined) {
         this.#outbox.add(0, () => this.#resume())
@@ -173,7 +192,10 @@ export class Recorder {
     clearInterval(alarm)
   }
 
-  /** Writes nothing more to this timeline, and reads the archive again. */
+  /**
+   * Stops writing to the timeline of `writer`. The recorder then reads the archive again to find a
+   * timeline to continue.
+   */
   leave(writer: TimelineWriter): void {
     if (writer !== this.#writer) return
     writer.abandon()
@@ -190,7 +212,10 @@ export class Recorder {
     return { ensemble, epoch, members: this.#members() }
   }
 
-  /** Finds the timeline to continue. Without one, the next link asks for a whole tree. */
+  /**
+   * Looks in the archive for a timeline to continue. If there is none, the next connection to the
+   * leader asks for the whole tree.
+   */
   async #resume(): Promise<void> {
     const { store, log } = this.#options
     const members = this.#members()
@@ -206,7 +231,10 @@ export class Recorder {
     else this.leaderClock.see(this.#writer.stored?.transactionMs ?? 0)
   }
 
-  /** Runs one link until it ends. Returns false if the next attempt should be delayed. */
+  /**
+   * Connects to the leader, and follows it until the connection ends. Returns false if the next
+   * attempt should be delayed.
+   */
   async #follow(signal: AbortSignal): Promise<boolean> {
     const { ensemble, log } = this.#options
     this.#isFull = false
@@ -242,8 +270,8 @@ export class Recorder {
       if (this.#isFull || writer === undefined) return
       this.leaderClock.see(timeOf(entry))
       if (!writer.add(zxid, entry)) return
-      // If the buffer is full, stop receiving but keep what is buffered. The next link asks the
-      // leader for the remaining transactions.
+      // If the upload buffer is full, stop receiving but keep what is buffered. The next connection
+      // to the leader asks for the remaining transactions.
       this.#isFull = this.#outbox.bytes + writer.heldBytes > this.#options.bufferBytes
     },
     upToDate: (link, tree) => {
@@ -274,8 +302,8 @@ export class Recorder {
   }
 
   /**
-   * Begins a new timeline with a tree. Its transactions wait in the outbox until the timeline is
-   * admitted.
+   * Begins a new timeline whose first full copy is `tree`. Later transactions wait in the outbox
+   * until admission.ts has accepted the timeline.
    */
   #begin(link: Link, tree: ReceivedTree): void {
     const identity = this.#identityOf(link)
@@ -301,8 +329,8 @@ export class Recorder {
         this.#accept(writer)
         return result
       }
-      // A failure of this delete is harmless. The leftover owner record is marked as pending, and
-      // only delays the next attempt.
+      // Delete the record that claims the archive for this timeline. It is harmless if the delete
+      // fails: the record is marked as pending, so it only delays the next attempt.
       if (result === COLLISION) {
         await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
       }
@@ -325,9 +353,9 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
-      // If the timeline starts a new history, use the timeline's unique name as the history's id.
-      // An id derived from the parent and the ensemble id could be the same for an ensemble and its
-      // clone.
+      // If the timeline starts a new history, use the timeline's unique name as the id of that
+      // history. The id can't be derived from the parent timeline and the ensemble id, because an
+      // ensemble and its clone could then get the same history id.
       history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
@@ -345,8 +373,9 @@ export class Recorder {
   }
 
   /**
-   * Waits before asking for admission again. The link stays open meanwhile, and its end cuts the
-   * wait short, because another ensemble may then be running at the same address.
+   * Waits before the archiver tries again to begin a timeline. The connection to the leader stays
+   * open during the wait. If the connection ends, the wait ends early, because another ensemble may
+   * now be running at the same address.
    */
   async #retryLater(link: Link, { isPermanent }: NotAdmitted): Promise<void> {
     const { store, checkMs } = this.#options
@@ -394,14 +423,15 @@ export class Recorder {
     }
     const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
     await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
-    // Until its first transaction, Apache's leader labels the tree with the first zxid of its own
-    // epoch, which belongs to no transaction. Use the zxid of the last real transaction instead.
+    // If an Apache leader has no transaction in its epoch yet, the tree that it sends has the zxid
+    // with that epoch and the counter 0. No transaction has that zxid, so use the zxid of the last
+    // real transaction instead.
     if (writer.reached < database.lastZxid) database.lastZxid = writer.reached
     writer.seal()
     const takenMs = Date.now()
     await until(() => writer.storedZxid >= database.lastZxid)
-    // Never date the copy earlier than its own transactions, which could happen if our clock is
-    // behind.
+    // The full copy must not be dated earlier than the transactions in it. `takenMs` could be
+    // earlier if the archiver's clock is behind the leader's.
     const writtenMs = writer.stored?.transactionMs ?? database.lastWrite().timeMs
     return { database, timeMs: Math.max(takenMs, writtenMs) }
   }

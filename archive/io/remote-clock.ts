@@ -5,7 +5,7 @@ export class RemoteClock {
   #shownMs = 0
   #seenAtMs: number = performance.now()
 
-  /** The estimated time, which is never ahead of the real clock. */
+  /** The estimated time on the other machine. It is never ahead of that machine's clock. */
   get nowMs(): number {
     return this.#shownMs + this.ageMs
   }

@@ -23,8 +23,8 @@ export function configOf(env: Environment): S3ClientConfig {
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']
   const ca = env['AWS_CA_BUNDLE']
   const keys = env['ZK_S3_KEYS']
-  // Also trust the public CAs, because credentials may come from a public STS while the store has a
-  // private CA.
+  // Without static keys, the credentials may come from AWS's token service (STS), which uses a
+  // public CA. So trust the public CAs in addition to the store's private CA.
   const publicCas = keys || env['AWS_ACCESS_KEY_ID'] ? [] : rootCertificates
   // Without the timeout, a connection to a proxy that never answers would stay open forever.
   const agent = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }

@@ -24,8 +24,8 @@ import {
 } from './s3-settings.ts'
 
 /**
- * The size of a part in a multipart upload. The limit of 10,000 parts allows objects of 80 GB. Some
- * stores need parts of equal size.
+ * The size of a part in a multipart upload. S3 allows 10,000 parts, so an object can have up to 80
+ * GB. The size is fixed, because some stores require parts of equal size.
  */
 const PART_BYTES: number = 8 << 20
 

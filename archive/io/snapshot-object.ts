@@ -15,8 +15,9 @@ import { type Scope, WHOLE_TREE } from '../scope.ts'
 import { fullObjectName, type Store } from '../store.ts'
 
 /**
- * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the snapshot
- * is fuzzy, so that only the transaction log after it could make it consistent.
+ * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the tree
+ * changed while the snapshot was being written. Such a fuzzy snapshot is consistent only together
+ * with the transaction log that follows it.
  */
 export async function readSnapshotObject(
   store: Store,
@@ -39,8 +40,8 @@ export async function readSnapshotObject(
   const { digest, lastZxid } = trailer
   const { zxid: written, timeMs } = database.lastWrite()
   const named = zxidOfName(key.slice(key.lastIndexOf('/') + 1))
-  // Use the highest zxid that any source gives, because older versions do not write their last zxid
-  // into the snapshot.
+  // Older versions don't write their last zxid into the snapshot. So use the highest zxid found in
+  // the snapshot's trailer, its digest, its file name and its znodes.
   const known = [lastZxid, digest?.zxid, named].flatMap(each => each ?? [])
   database.lastZxid = known.reduce((most, each) => (each > most ? each : most), written)
   const stated = digest?.zxid === 0n ? null : (digest?.treeDigest ?? null)

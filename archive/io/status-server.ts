@@ -9,8 +9,9 @@ import type { Archiver } from './archiver.ts'
 type Answer = readonly [status: number, body: string]
 
 /**
- * Starts the HTTP server. Without a `token`, requests for a full copy are refused. Rejects if the
- * server can't listen.
+ * Starts the archiver's HTTP server, and rejects if it can't listen. Callers must present `token`
+ * to ask the archiver for a full copy of the data. If `token` is undefined, all such requests are
+ * refused.
  */
 export function serveStatus(
   archiver: Archiver,

@@ -54,8 +54,8 @@ export class TimelineWriter {
   #tip: Tip
   #log: SegmentLog
   /**
-   * Segments that aren't uploaded yet, because the leader that sent them has no quorum yet, so
-   * their transactions may be uncommitted.
+   * The finished segments that must not be uploaded yet. The leader that sent their transactions
+   * has no quorum so far, so those transactions may be uncommitted.
    */
   #held: Sealed[] = []
   #isCommitted = false
@@ -71,8 +71,9 @@ export class TimelineWriter {
   }
 
   /**
-   * Begins a new timeline whose first full copy is this tree. `admit` decides whether the timeline
-   * may begin, and returns its header if so. If it returns undefined, nothing is written.
+   * Begins a new timeline, which starts with a full copy of the given tree. `admit` decides whether
+   * the timeline may begin. It returns the timeline's header, or undefined if nothing may be
+   * written.
    */
   static begin(
     place: Place,
@@ -85,8 +86,8 @@ export class TimelineWriter {
     const writer = new TimelineWriter(place, name, { zxid, last: undefined, ensemble })
     let header: HeaderFields | undefined
     let isCopied = false
-    // The outbox runs this function again after a failure, so remember which of the expensive steps
-    // have already succeeded.
+    // The write queue runs this function again after a failure. `header` and `isCopied` remember
+    // which of the expensive steps have already succeeded.
     writer.#write(0, async () => {
       header ??= await admit(writer)
       if (header === undefined) return writer.abandon()
@@ -101,8 +102,8 @@ export class TimelineWriter {
   }
 
   /**
-   * Continues an existing timeline. Returns undefined if its end is lost, and rejects with
-   * ArchiveError if the store fails.
+   * Continues an existing timeline. Returns undefined if the timeline's newest transactions can't
+   * be restored from the store. Rejects with ArchiveError if the store fails.
    */
   static async resume(
     place: Place,
@@ -121,7 +122,10 @@ export class TimelineWriter {
     return writer
   }
 
-  /** What the store holds, or undefined until the first copy has been stored. */
+  /**
+   * The part of the timeline that has reached the store. Undefined until the first full copy of the
+   * tree has been stored.
+   */
   get stored(): Stored | undefined {
     return this.#stored
   }
@@ -131,8 +135,8 @@ export class TimelineWriter {
   }
 
   /**
-   * The end of the transactions that are committed and in sealed segments. Some of those segments
-   * may still be waiting in the outbox.
+   * The end of the timeline, counting only committed transactions in finished segments. Some of
+   * those segments may still be waiting for upload.
    */
   get tip(): Tip {
     return this.#tip
@@ -143,7 +147,7 @@ export class TimelineWriter {
     return this.#log.last
   }
 
-  /** Memory of segments that are not in the outbox yet. */
+  /** The size of the finished segments that are held back until the leader has a quorum. */
   get heldBytes(): number {
     return this.#held.reduce((sum, { bytes }) => sum + bytes.length, 0)
   }
@@ -154,13 +158,18 @@ export class TimelineWriter {
     return this.#log.length >= SEGMENT_BYTES && this.seal()
   }
 
-  /** Records that the leader has a quorum, which releases the held segments to the outbox. */
+  /**
+   * Records that the leader has a quorum, so that its transactions count as committed. The segments
+   * that were held back until now are queued for upload.
+   */
   commit(): void {
     this.#isCommitted = true
     for (const sealed of this.#held.splice(0)) this.#send(sealed)
   }
 
-  /** Discards the uncommitted transactions after the link has ended. */
+  /**
+   * Discards the uncommitted transactions. Call this when the connection to the leader has ended.
+   */
   endLink(): void {
     if (this.#isCommitted) this.seal()
     this.#isCommitted = false
@@ -189,17 +198,20 @@ export class TimelineWriter {
     return true
   }
 
-  /** Drops this timeline's writes that are still in the outbox. */
+  /** Skips this timeline's writes to the store that are still queued. */
   abandon(): void {
     this.#isAbandoned = true
   }
 
-  /** Sets the retention that the next `writeRecords` stores. */
+  /** Sets the retention settings that the next call of `writeRecords` will store. */
   setTerms(terms: RetentionTerms): void {
     this.#stored &&= { ...this.#stored, header: { ...this.#stored.header, ...terms } }
   }
 
-  /** Writes the owner record again, and the header if it cannot be read. */
+  /**
+   * Rewrites the owner record, which is a duplicate of the timeline's header. Also rewrites the
+   * header itself if it is missing or damaged.
+   */
   async writeRecords({ listed }: Catalog): Promise<void> {
     const fields = this.#stored?.header
     if (fields === undefined) return
@@ -227,7 +239,10 @@ export class TimelineWriter {
     })
   }
 
-  /** Writes a mark, which records that there was no transaction after the tip until `timeMs`. */
+  /**
+   * Writes a mark to the store. A mark records that no transaction occurred between the timeline's
+   * current end (`tip`) and `timeMs`.
+   */
   mark(timeMs: number): void {
     const { store } = this.#place
     const mark: Mark = { kind: 'mark', timeline: this.name, zxid: this.tip.zxid, timeMs }
@@ -236,15 +251,16 @@ export class TimelineWriter {
       this.#advance(mark.zxid, timeMs, this.#stored?.transactionMs)
       const former = this.#mark
       this.#mark = mark
-      // Ignore a failure to delete the previous mark, which the pruner will report.
+      // Delete the previous mark. A failure can be ignored here, because the pruner, which deletes
+      // expired objects, will report it.
       if (former === undefined || keyOf(former) === keyOf(mark)) return
       await store.remove(keyOf(former)).catch(() => undefined)
     })
   }
 
   /**
-   * Records what the store now holds. `untilMs` may decrease, because its previous value may have
-   * come from a clock that was ahead.
+   * Records how far the stored timeline now reaches. Its end time, `untilMs`, may move backwards,
+   * because the previous value may have come from a clock that was ahead.
    */
   #advance(zxid: Zxid, timeMs: number, transactionMs: number | undefined): void {
     invariant(this.#stored !== undefined, 'a timeline begins with its first copy')

@@ -67,7 +67,7 @@ function bodyText(body: TxnBody): string {
     case OpCode.error:
       return String(body.err)
     case OpCode.multi:
-      // Apache prints the raw bytes of each change as if they were text.
+      // Apache prints the raw bytes of each operation in a multi as if they were text.
       return body.txns.map(each => `${txnName(each.type)}:${bytesText(each)}`).join(';')
   }
 }

@@ -19,8 +19,8 @@ function pathsOf(change: SingleTxn): readonly string[] {
 }
 
 /**
- * Returns each change to the subtree as a transaction of its own. With `isExact`, only changes to
- * the top znode count.
+ * Returns the changes that `txn` makes to the subtree at `top`, each as a separate transaction.
+ * With `isExact`, only changes to `top` itself count.
  */
 export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn[] {
   const isIn = (path: string): boolean => (isExact ? path === top : isWithin(path, top))

@@ -9,8 +9,9 @@ import { changesAt } from './blame.ts'
 export interface Deletion {
   readonly first: Zxid
   /**
-   * The id of the history that contains the transaction `first`. It is needed because the same zxid
-   * can occur in several histories (see `Target`).
+   * The id of the history that contains the transaction `first`. The zxid alone can be ambiguous,
+   * because an ensemble uses the same zxids again after its disks were reverted to an earlier state
+   * (see `Target`).
    */
   readonly history: string | undefined
   readonly firstMs: number
@@ -31,8 +32,8 @@ export interface Deletions {
   /** The deletions that came shortly before `ofTop`, oldest first. */
   readonly before: readonly Deletion[]
   /**
-   * The most recent series of deletions that came after `ofTop` and removed only znodes below the
-   * subtree's root.
+   * The latest series of deletions that came after `ofTop`. These deletions removed znodes below
+   * the subtree's root, but not the root itself.
    */
   readonly since: readonly Deletion[]
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
@@ -40,14 +41,14 @@ export interface Deletions {
   /** The writes that other sessions made in the subtree while the deletion `ofTop` was running. */
   readonly writes: readonly ConcurrentWrite[]
   /**
-   * The gaps in the history after `ofTop`. Each is given as the zxid of the last transaction before
-   * the gap.
+   * The gaps in the history after the deletion `ofTop`. Each entry is the zxid of the last
+   * transaction before a gap.
    */
   readonly gaps: readonly Zxid[]
 }
 
 /**
- * Deletes that are this far apart count as separate deletions, because a single recursive delete
+ * Two deletes that are this far apart belong to different `Deletion`s, because a recursive delete
  * never pauses that long.
  */
 const PAUSE_MS = 10_000
@@ -57,8 +58,8 @@ const PAUSE_MS = 10_000
  */
 export const SERIES_PAUSE_MS = 600_000
 /**
- * The most deletions that are kept for one series. A limit is needed because the consumers of a
- * queue never stop deleting.
+ * The maximum number of deletions that are kept for one series. A limit is needed because some
+ * clients, such as the consumers of a queue, never stop deleting.
  */
 const SERIES_MAX = 10_000
 const HOUR_MS = 3_600_000
@@ -77,11 +78,13 @@ export async function findDeletions(
   // old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
-    // If the history has a gap, stop searching by time and read the whole history. A server's clock
-    // may have been behind, and a search by time would then skip its transactions.
+    // If the transactions that were found have a gap, read the whole history instead. A server's
+    // clock may have been behind, and the search from `sinceMs` would then have skipped that
+    // server's transactions.
     if (found.gaps.length > 0) break
-    // Accept the result only if the deletion began well after `sinceMs`. Otherwise it could belong
-    // to a series of deletions that began before the part of the history that we have read.
+    // Accept the result only if the deletion began at least `SERIES_PAUSE_MS` after `sinceMs`.
+    // Otherwise it could belong to a series of deletions that began before `sinceMs`, and we
+    // haven't read that part of the history.
     if (found.ofTop !== undefined && found.ofTop.firstMs - SERIES_PAUSE_MS >= sinceMs) return found
   }
   return await search(Number.NEGATIVE_INFINITY)
@@ -137,8 +140,9 @@ class DeletionFinder implements Deletions {
     deletion.count += paths.length
     if (this.deletedSince.size < SERIES_MAX) for (const each of paths) this.deletedSince.add(each)
     if (!hasTop) return
-    // Keep the previous deletion of the subtree's root as part of the series. An application may
-    // have created the root again while a user was still deleting.
+    // The subtree's root may have been deleted twice in a short time, because an application
+    // created it again while a user was still deleting. Both deletions then belong to the same
+    // series.
     const earlier = this.gaps.length === 0 && this.ofTop !== undefined ? [this.ofTop] : []
     this.before = [
       ...earlier.filter(({ lastMs }) => deletion.firstMs - lastMs < SERIES_PAUSE_MS),

@@ -38,8 +38,8 @@ export class LogCheck {
   #isUnsure = false
 
   /**
-   * `before` is the last transaction of the previous log. `snapshots` has the zxids of the
-   * snapshots in the same folder.
+   * `before` is the zxid of the last transaction in the previous log file. `snapshots` lists the
+   * zxids of the snapshots in the same folder.
    */
   constructor(file: string, before?: Zxid, snapshots: readonly Zxid[] = []) {
     this.#file = file

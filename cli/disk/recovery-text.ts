@@ -37,7 +37,7 @@ export function isServing({ state }: ReportedDisk): boolean {
   return state === 'leads' || state === 'serves'
 }
 
-/** The notices that an administrator needs in addition to the table. */
+/** Returns the notices that `zk recover` shows in addition to its table of disks. */
 export function noticesOf(disks: readonly ReportedDisk[]): readonly string[] {
   const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
   const folders = disks.flatMap(({ member, setAside = [] }) =>
@@ -85,8 +85,9 @@ export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): st
 export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
-    // Leave out of the fingerprint whether `chosen` has all changes of a member that serves in the
-    // same ensemble. Which of the two is ahead changes from moment to moment.
+    // The fingerprint normally records whether `chosen` has all the changes of `disk`. Leave that
+    // out if both members serve in the same ensemble, because either of them may be ahead at any
+    // moment.
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
@@ -176,9 +177,10 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
   const isContained = contains(chosen.report.terms, terms, lastWrite)
-  // A disk's `terms` (the range of transactions in each epoch) don't cover data that was restored
-  // from a backup, so `contains` may not know. If both disks share a later transaction, `chosen`
-  // has that data too.
+  // `contains` compares the disks' `terms`, which list the range of transactions in each epoch. It
+  // may return undefined, because `terms` don't cover data that was restored from a backup. In that
+  // case, `chosen` has all changes of `disk` if both share a transaction that is at least as new as
+  // the last write on `disk`.
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 
@@ -210,7 +212,10 @@ function lossOf(chosen: ReportedDisk, disk: ReportedDisk): string {
   return `Member ${member} ${verb} ${range}${later}. It keeps a copy in its set-aside folder.`
 }
 
-/** Warns that a detached volume or an archive may be newer than every remaining disk. */
+/**
+ * Warns that a detached volume or a backup may hold newer data than the disks that the members have
+ * now.
+ */
 export function backupText(chosen: ReportedDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
@@ -236,8 +241,8 @@ export function votersText(
   if (dropped.length > 0) {
     lines.push(`These members will no longer vote: ${dropped.join(', ')}.`)
   }
-  // Only zkcluster members report their disks, so a dropped voter without a report may run Apache
-  // ZooKeeper.
+  // Only zkcluster members report their disks. So if a former voter sent no report, it may be
+  // running Apache ZooKeeper.
   const unknown = dropped.filter(id => !disks.some(({ member }) => member === id))
   if (unknown.length > 0) {
     const all = [...voters, ...dropped].sort((a, b) => a - b).join(',')

@@ -12,7 +12,7 @@ import { isServing, type ReportedDisk } from './recovery-text.ts'
 
 /** A server that is running, but doesn't report what is on its disk. */
 export interface ServerWithoutReport {
-  /** Undefined if only its address is known. */
+  /** Undefined if only the server's address is known. */
   readonly id: PeerId | undefined
   readonly address: string
   /** Its mode as `srvr` names it. Undefined if it doesn't serve or doesn't report one. */
@@ -47,11 +47,11 @@ function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
   return bothLead || isForeign(own.report.ensembleId, other.report.ensembleId)
 }
 
-/** The names of the servers that serve, but not in the same ensemble as `own`. */
+/** Returns the names of the servers that serve clients in a different ensemble than `own`. */
 function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
   const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
-    // Don't count a zkcluster leader with an unknown id as a second leader, because it may be `own`
-    // itself, reached at another address.
+    // Don't count a zkcluster leader with an unknown id as a second leader. It may be the same
+    // member as `own`, reached at another address.
     const isOther = id !== undefined || isApache
     return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
   }
@@ -71,7 +71,7 @@ export interface Remainder {
 
 /**
  * Returns what the user still has to do after a recovery, or undefined if `zk` finds no remaining
- * problem. `chosen` is the chosen member's disk in `before`.
+ * problem. `chosen` is the disk report of the chosen member from before the recovery.
  */
 export function remainderOf(
   chosen: ReportedDisk,
@@ -103,8 +103,9 @@ export function remainderOf(
 
 /**
  * Returns the list of voters to suggest if the member `chosen` isn't a voter. Usually that is
- * `voters` plus `chosen`. But after a split, an earlier recovery may have turned all members on the
- * side of `chosen` into observers. In that case all of those members are added.
+ * `voters` plus `chosen`. But if the ensemble has split, an earlier recovery may have turned
+ * `chosen` and all other members on its side of the split into observers. In that case, all of
+ * those members are added.
  */
 export function votersWith(
   chosen: ReportedDisk,
@@ -115,8 +116,8 @@ export function votersWith(
     .filter(({ state }) => state !== 'not reached')
     .filter(({ report }) => report.ensembleId === chosen.report.ensembleId)
     .map(({ member }) => member)
-  // If this side of the split already has voters, its other members are ordinary observers and
-  // remain observers.
+  // If some members on the same side of the split as `chosen` are already voters, add only
+  // `chosen`. The other observers on that side are then ordinary observers, and keep that role.
   const added = side.some(id => voters.includes(id)) ? [chosen.member] : side
   return [...voters, ...added].sort((a, b) => a - b)
 }

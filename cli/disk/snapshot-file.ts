@@ -42,7 +42,10 @@ export interface SnapshotRead {
 const SESSION_BYTES = 12
 const COUNT_BYTES = 4
 
-/** Rejects with StorageError `io` if the file cannot be read, or with the scope's error. */
+/**
+ * Rejects with StorageError `io` if the file cannot be read. Rejects with ArchiveError if `scope`
+ * finds that the process is running out of memory.
+ */
 export async function readSnapshotFile(
   disk: Disk,
   compression: Compression,
@@ -156,8 +159,8 @@ function summaryText(report: SnapshotReport): string {
 }
 
 /**
- * Returns a warning if znodes of a restored tree have lost their ACLs. The loss is final, because
- * no more transactions will be replayed that could set those ACLs again.
+ * Returns a warning if znodes of a restored tree have lost their ACLs. The loss is permanent,
+ * because the restore replays no further transactions that could set those ACLs again.
  */
 export function lostAclWarning({ tree }: Database): string | undefined {
   const lost = findLostAcls(tree)

@@ -1,4 +1,7 @@
-/** The znodes of a snapshot: as text, as JSON, as an export, and compared with another one. */
+/**
+ * Converts the znodes of a snapshot to text, JSON or the export format, and compares the znodes of
+ * two snapshots.
+ */
 
 import type { Znode } from '../../client/subtree/export-file.ts'
 import { isCopied } from '../../client/subtree/read.ts'

@@ -22,8 +22,8 @@ export function checkReportedAcls(reported: unknown, member: string): Finding | 
 }
 
 /**
- * Finds lost ACLs while the tree is read. This also works with Apache ZooKeeper and with earlier
- * zkcluster releases.
+ * Finds znodes that have lost their ACL, by looking at each znode as `zk doctor` reads the tree.
+ * This check also works with Apache ZooKeeper and with earlier zkcluster releases.
  */
 export class LostAclCheck {
   readonly #lost = { count: 0, paths: [] as string[] }

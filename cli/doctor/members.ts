@@ -38,22 +38,23 @@ export interface Examined {
 const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
 /**
- * Forecasts look ahead at most this many times as far as the period that was measured. Otherwise
- * the growth in an application's first minutes, when it creates its znodes, would be projected over
- * weeks.
+ * A forecast looks ahead at most this many times as long as the growth was measured. An application
+ * creates many znodes in its first minutes, and without this limit that growth would be projected
+ * over weeks.
  */
 const REACH = 100
 /**
- * Growth must be measured for at least this long to be reported as a problem. Over a shorter time
- * it may come from a single import, so it only causes a warning.
+ * Growth is reported as a problem only if it was measured over at least this period. Growth over a
+ * shorter period may come from a single import, so it only causes a warning.
  */
 const SUSTAINED_MS: number = 5 * 60_000
 const NEAR = 0.85
 const MANY = 100_000
 const CERTIFICATE_MS: number = 30 * DAY_MS
 /**
- * A short-lived certificate is reported only when less than this fraction of its lifetime is left,
- * because certificates are normally renewed when a third is left.
+ * A short-lived certificate gets an expiry warning only if at most this fraction of its lifetime is
+ * left. Certificates are normally renewed when a third is left, so an earlier warning would be a
+ * false alarm.
  */
 const CERTIFICATE_PART: number = 1 / 4
 
@@ -62,8 +63,8 @@ const TREE_REMEDY =
 const WATCHES_REMEDY =
   'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
 /**
- * Phrases by which we recognise which kind of memory shortage a member reports. For those
- * shortages, `zk doctor` shows the member's report instead of its own finding, because the report
+ * Phrases that identify the kind of memory shortage in a member's own report. When one of them
+ * matches, `zk doctor` prints the member's report in place of its own message, because the report
  * names the cause.
  */
 const FULL_TREE = 'the tree needs'
@@ -71,8 +72,8 @@ const FULL_WATCHES = 'new watches are refused'
 const MANY_CLIENTS = 'have lowered the limit'
 
 /**
- * Summarises the members' settings. `ownMaxBuffer` is the `jute.maxbuffer` that the user has set
- * for clients.
+ * Summarises the members' settings. `ownMaxBuffer` is the clients' `jute.maxbuffer`, if the user
+ * has set it. It takes precedence over the members' values.
  */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
   const reported = members.flatMap(({ properties }) =>
@@ -121,8 +122,8 @@ export function checkEnsemble({
       const isLast = isVoter && margin === 0
       const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
-        // A member that refuses to serve until an administrator runs a recovery may hold writes
-        // that the others lack, so that is a problem too.
+        // Also report a problem, rather than a warning, if the member refuses to serve until an
+        // administrator runs a recovery. That member may hold writes that the others lack.
         level: isLast || !hasQuorum || refusal !== undefined ? 'problem' : 'warning',
         check: 'quorum',
         text,
@@ -192,8 +193,9 @@ function shortageFindings(members: readonly MemberStatus[]): Finding[] {
 export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Report {
   const text = imbalanceText(
     members.flatMap(({ id, connections, unlisted }) =>
-      // Subtract 1, because `srvr` counts our own connection. Unlisted observers aren't asked with
-      // `srvr`, so their count is already right.
+      // Subtract 1, because the count comes from `srvr`, and includes the connection that sent that
+      // command. Observers without a `server.N` line (`unlisted`) aren't queried with `srvr`, so
+      // their count is already right.
       id === undefined || connections === undefined
         ? []
         : [{ id, connections: Math.max(0, connections - (unlisted ? 0 : 1)) }],
@@ -418,7 +420,10 @@ function countOf(value: unknown): { readonly session: string; readonly count: nu
   return typeof session === 'string' && typeof count === 'number' ? { session, count } : undefined
 }
 
-/** Checks when a certificate expires. `subject` is the start of the finding's sentence. */
+/**
+ * Returns a finding if a certificate has expired or will expire soon. `subject` names the
+ * certificate at the start of the finding's text.
+ */
 export function checkCertificate(
   subject: string,
   { fromMs, untilMs }: Validity,

@@ -8,9 +8,9 @@ import type { Finding, Report } from './report.ts'
 type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
 
 /**
- * Applications that try to create their top-level znode at every start, and fail on any error
+ * These applications try to create their top-level znode at every start, and fail on any error
  * except NodeExists. ZooKeeper checks the parent's ACL before it checks whether a znode exists. So
- * these applications need the create permission on the root even when their znode is already there.
+ * they need the create permission on the root even when their znode is already there.
  */
 const RECREATED = [
   { top: /^hbase(-secure|-unsecure)?$/, processes: "HBase's masters" },
@@ -66,8 +66,8 @@ function allowsAnyone(acl: Acl, right: number): boolean {
 }
 
 /**
- * Whether the root's ACL lets the application create its top znode. The ACL of that top znode is
- * the only clue to which user the application logs in as.
+ * Checks whether the root's ACL lets an application create its top-level znode. We don't know which
+ * user the application logs in as, so we infer the user from `top`, the ACL of that znode.
  */
 function mayRecreate(root: Acl, top: Acl): boolean {
   const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)

@@ -19,7 +19,7 @@ export interface Servers {
   readonly maxBufferBytes: number
   /** Whether the members enforce quotas, or undefined if no AdminServer has reported it. */
   readonly enforcesQuota: boolean | undefined
-  /** Whether all members are known to be zkcluster's. */
+  /** True if all members are known to run zkcluster rather than Apache ZooKeeper. */
   readonly areOurs: boolean
 }
 
@@ -116,14 +116,14 @@ export class ZnodeChecks {
     const part = count / COUNTER_MAX
     if (part < BEGUN) return
     const ageMs = this.#nowMs - stat.ctime
-    // The counter's average growth can be computed only from the znode's creation time, which
-    // built-in znodes don't have.
+    // Compute the counter's average growth rate since the znode was created. Built-in znodes have
+    // no creation time, so their rate is unknown.
     const isPaced = stat.ctime > 0 && ageMs > 0
     const leftMs = isPaced ? (ageMs * (COUNTER_MAX - count)) / count : Number.POSITIVE_INFINITY
     const isOver = count >= COUNTER_MAX
     if (part < NEAR && leftMs > SOON_MS) return
-    // The built-in znode /zookeeper/config has -1 as its versions, which means "none" and not an
-    // overflow.
+    // The versions of the built-in znode /zookeeper/config are -1. That means "no version", and
+    // isn't an overflow.
     if (count === 2 ** 32 - 1 && !isPaced) return
     const pace = isPaced ? ` At its average pace it ends in ${shownTime(leftMs)}.` : ''
     const state = isOver

@@ -7,8 +7,8 @@ import { JSON_OPTION, type Options, spelled } from '../options.ts'
 import { resolvePath } from '../working-path.ts'
 
 /**
- * Rewrites the arguments into the GNU style that `parseArgs` understands. It supports neither long
- * names after a single dash nor values that begin with a dash.
+ * Rewrites the arguments into the GNU style that `parseArgs` understands. `parseArgs` doesn't
+ * support long names after a single dash, or values that begin with a dash.
  */
 function asGnu(words: readonly string[], options: Options): readonly string[] {
   const result: string[] = []

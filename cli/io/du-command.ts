@@ -31,7 +31,10 @@ export async function du(
   return { text: usageText(usage, by), json: usage, exitCode: isWhole ? 0 : 1 }
 }
 
-/** If the snapshot is damaged, its readable part is counted. */
+/**
+ * Loads a snapshot so that its znodes can be measured. If the snapshot is damaged, only its
+ * readable part is measured, and `isWhole` is false.
+ */
 async function surveySnapshot(
   fileOrFolder: string,
   top: string,
@@ -40,8 +43,8 @@ async function surveySnapshot(
   const { readNewest } = await import('./disk/snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database
-  // Fail also if no znode could be read. Looking up `top` isn't enough, because a tree contains the
-  // built-in znodes even if nothing was loaded.
+  // Fail if `top` is missing, or if no znode could be read at all. The second check is needed
+  // because `top` may be a built-in znode such as `/`, which even an empty tree contains.
   if (znodes === 0 || tree.find(top) < 0)
     throw new CommandError(`${shownName(file)} has no ${shownName(top)}`)
   const list = (path: string) => {

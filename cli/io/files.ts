@@ -86,7 +86,8 @@ async function* partsOf(file: FileHandle): AsyncGenerator<Buffer> {
 async function* unpacked(file: FileHandle): AsyncGenerator<Buffer> {
   const { buffer } = await file.read(Buffer.alloc(2), 0, 2, 0)
   const isGzip = buffer[0] === 0x1f && buffer[1] === 0x8b
-  // The callback can ignore errors, because the loop that reads the stream throws them.
+  // The callback of `pipe` can ignore errors, because they are also thrown to the code that reads
+  // the stream.
   yield* isGzip
     ? pipe(partsOf(file), createGunzip({ chunkSize: PART_BYTES }), () => {})
     : partsOf(file)

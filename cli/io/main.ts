@@ -15,8 +15,9 @@ import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
 /**
- * The commands that walk a whole tree, for which `zk` limits its memory use. People often run them
- * in the pod of a member that is short of memory, where `zk` shares the member's memory limit.
+ * The commands that walk a whole tree. `zk` limits its memory use while it runs one of them. People
+ * often run these commands in the pod of a member that is short of memory, and `zk` then shares
+ * that member's memory limit.
  */
 const WALKS = [
   'du',
@@ -56,8 +57,8 @@ async function run(
   if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
   const settings: Settings = await settingsOf(given, process.env)
   const isJson = given.flags.has('json')
-  // Use a getter, so that the standard input is opened only when it is needed. Opening it affects
-  // the other programs of a pipeline.
+  // Use a getter, so that the standard input is opened only when it is needed. In a shell pipeline,
+  // opening the standard input affects the other programs.
   const streams = {
     get input() {
       return process.stdin
@@ -80,7 +81,10 @@ async function run(
   }
 }
 
-/** Runs a command. After Ctrl-C, a command on znodes reports how far it got. */
+/**
+ * Runs one command. If the user interrupts a znode command with Ctrl-C, the command reports how far
+ * it got.
+ */
 async function runCommand(
   session: Session,
   command: readonly string[],
@@ -123,7 +127,7 @@ function nameOf(isClassic: boolean): string {
   return isClassic ? 'zkCli.sh' : 'zk'
 }
 
-/** Index of the command, after the options of the program. */
+/** Returns the index in `args` of the command name, which follows the program's own options. */
 function commandAt(args: readonly string[]): number {
   for (let at = 0; at < args.length; at++) {
     const name = /^--?(.+)$/.exec(args[at] ?? '')?.[1]

@@ -1,6 +1,6 @@
 /**
- * Stops a command before it uses up the memory. In a member's container the kernel would kill the
- * largest process, which is the member.
+ * Stops a command before it runs out of memory. If the command runs in a member's container, the
+ * kernel would otherwise kill the largest process there, which is the member.
  */
 import { freemem, totalmem } from 'node:os'
 import { ArchiveError } from '../../archive/errors.ts'

@@ -10,11 +10,11 @@ const WARNINGS_MAX = 20
 
 export class CommandRun {
   /**
-   * The terminal on which this command prints. Once the command has been stopped, printing a result
-   * throws instead.
+   * The terminal on which this command prints. After the command has been stopped, any attempt to
+   * print a result throws.
    */
   readonly terminal: Terminal
-  /** The znodes that a walk has left out. */
+  /** The paths that the command has skipped for lack of permission. */
   readonly skipped: Set<string> = new Set()
   readonly #stop = new AbortController()
   #hasProgress = false
@@ -29,7 +29,10 @@ export class CommandRun {
     return this.#stop.signal
   }
 
-  /** Waits for the work. After `stop`, it rejects soon, even if no server answers. */
+  /**
+   * Waits for `work`. If `stop` is called, the returned promise rejects soon afterwards, even if
+   * `work` is still waiting for a server.
+   */
   async result<T>(work: Promise<T>): Promise<T> {
     try {
       return await new Promise<T>((resolve, reject) => {

@@ -79,10 +79,10 @@ export class Session {
   /** True while the commands come from the shell. */
   isShell = false
   /**
-   * Called after a message was printed while no command is running, when the user may be typing.
+   * Called after a message was printed between two commands. The user may be typing at that moment.
    */
   onNote: () => void = () => {}
-  /** Asks the user. Scripts are not asked. */
+  /** Asks the user to confirm an action. In a script, it returns true without asking. */
   confirm: (question: string, signal: AbortSignal) => Promise<boolean> = async () => true
 
   constructor(options: SessionOptions) {
@@ -142,7 +142,7 @@ export class Session {
     await this.#zk?.close()
   }
 
-  /** Stops the command that runs. Returns false if there is none. */
+  /** Stops the running command. Returns false if no command is running. */
   stop(): boolean {
     this.#running?.stop()
     return this.#running !== undefined
@@ -378,7 +378,7 @@ export class Session {
   }
 }
 
-/** A connection or a file that lasts as long as its command. */
+/** A connection or a file that a command has opened. It is closed when the command ends. */
 interface Opened {
   close(): Promise<void>
 }

@@ -10,7 +10,10 @@ import { shownText } from '../../lib/base/shown.ts'
 import type { Result } from '../command.ts'
 import { progressText } from '../progress.ts'
 
-/** The lowest byte that occurs in text. Data with lower bytes is treated as binary. */
+/**
+ * The lowest byte value that is expected in text. Data that contains a lower value is treated as
+ * binary.
+ */
 const BELL = 0x07
 const MINUTE_MS = 60_000
 /** The minimum time between two drawings of the progress bar. */
@@ -67,8 +70,8 @@ export class Terminal {
   }
 
   /**
-   * Returns a view of this terminal for one command. Once the signal has aborted, printing a result
-   * throws.
+   * Returns a wrapper of this terminal for one command. Once `signal` has been aborted, any attempt
+   * to print a result through the wrapper throws.
    */
   until(signal: AbortSignal): Terminal {
     return new Terminal(this.#out, this.#err, signal)
@@ -99,10 +102,12 @@ export class Terminal {
   }
 
   /**
-   * Prints the data of a znode. On a terminal, it prints `text`. It writes the raw bytes without a
-   * final newline if the user asked for exact output. It also does so if the value is the only
-   * output, and either is binary or goes to an empty file. In all other cases, the output ends with
-   * a newline.
+   * Prints the data of a znode. A terminal always gets `text`. A file or pipe gets the raw bytes,
+   * without a final newline, in these cases:
+   * - The user asked for exact output.
+   * - The value is the only output, and it is binary or goes to an empty file.
+   *
+   * In all other cases, the output ends with a newline.
    */
   printValue(
     text: string,

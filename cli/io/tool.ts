@@ -1,4 +1,4 @@
-/** The types for commands that don't always need a session. */
+/** The types for CLI commands that may be able to run without a ZooKeeper session. */
 
 import type { Job } from '../../client/subtree/job.ts'
 import type { Command, CommandArgs, Result } from '../command.ts'
@@ -16,8 +16,9 @@ export interface ToolWorld {
   /** Asks on a terminal, and throws unless the user agrees. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
   /**
-   * Returns a job on the user's session. With `addresses`, it opens a new session that ends with
-   * the command.
+   * Returns a `Job`, which holds a client and the callbacks for messages and progress. The client
+   * uses the user's session. With `addresses`, it uses a new session instead, which ends with the
+   * command.
    */
   readonly job: (addresses?: string) => Promise<Job>
 }

@@ -25,7 +25,7 @@ const ADMIN_PORTS = valued(
   'the AdminServer port, or one port for each member; default: from zoo.cfg, or 8080',
 )
 
-/** Options that name the members. */
+/** The options that tell a command where to find the members. */
 const PLACES = {
   'admin-port': ADMIN_PORTS,
   cluster: valued('name', 'connects to the members of this ZkCluster through the Kubernetes API'),

@@ -1,5 +1,8 @@
 #!/usr/bin/env node
-/** `zkServer.sh` of the image: `start-foreground` and `status`. */
+/**
+ * Implements the container image's `zkServer.sh`, with the commands `start-foreground` and
+ * `status`.
+ */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'

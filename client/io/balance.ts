@@ -14,8 +14,8 @@ import type { SocketTransport } from './transport.ts'
 /** How often a client in read-only mode looks for a server that has a quorum. */
 const READ_ONLY_MS = 1000
 /**
- * The interval between checks grows while the preferred server claims to be serving but keeps
- * refusing the client. This is the largest factor by which it grows.
+ * The interval between checks grows while the preferred server says that it is serving but keeps
+ * refusing the client. The interval grows to at most this multiple of its normal length.
  */
 const BACK_OFF_MAX = 32
 

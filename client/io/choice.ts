@@ -6,8 +6,8 @@ import { atMost } from './ports.ts'
 import { probe, type TlsOptions } from './sockets.ts'
 
 /**
- * After the first server has answered, `ask` waits at least this long for the others. It waits four
- * times as long as the first answer took, if that is longer.
+ * After the first server has answered, `ask` waits for the other servers for four times that
+ * answer's latency, but at least for this long.
  */
 const WAIT_MIN_MS = 250
 
@@ -40,9 +40,10 @@ export class ServerChoice {
   }
 
   /**
-   * Records that no server could be reached. The names in an ensemble's configuration may be valid
-   * only inside its network, so the client alternates between the servers of its connect string and
-   * those of the configuration.
+   * Records that no server could be reached. After each such failure, the client switches between
+   * two server lists: the one in its connect string and the one in the ensemble's configuration. It
+   * can't rely on the configuration alone, because the host names there may be valid only inside
+   * the ensemble's network.
    */
   allFailed(): void {
     this.#isFound = !this.#isFound && this.#found.length > 0
@@ -58,13 +59,16 @@ export class ServerChoice {
     return this.strategy.choose(servers, this.#chooser)
   }
 
-  /** Returns the servers with their mode and latency. Does not wait for slow ones. */
+  /**
+   * Probes the servers, and returns them with their mode and latency. A server that answers too
+   * slowly is returned without those values.
+   */
   async ask(servers: readonly Server[]): Promise<readonly Server[]> {
     const tls = this.tls()
     const startedMs = performance.now()
     const answers = new Map<Server, Server>()
-    // The server that is asked first appears to have a lower latency, so each client asks in its
-    // own random order.
+    // Probe the servers in a random order. The server that is probed first tends to show the lowest
+    // latency, so with a fixed order, all clients would prefer the same server.
     const asked = STRATEGIES.random.choose(servers, this.#chooser).map(async server => {
       const { isServing, mode } = await probe(server, tls)
       if (!isServing) throw new Error(`${server.name} does not serve`)

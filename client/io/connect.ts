@@ -111,8 +111,8 @@ const REBALANCE_MS = 60_000
 const REQUEST_MAX_BYTES = 0xfffff
 
 /**
- * Counts the clients of this process, so that the round-robin strategy gives each of them the next
- * server. Each process starts counting at a random number.
+ * A counter that goes up with each client of this process, so that the round-robin strategy starts
+ * each client at the next server. It starts at a random number in each process.
  */
 let turn: number = randomInt(2 ** 20)
 
@@ -211,8 +211,8 @@ function authOf(auth: ConnectOptions['auth'] = []): readonly AuthInfo[] {
 }
 
 /**
- * Checks the option `sasl`, because the password may come from an environment variable that isn't
- * set.
+ * Checks that the user and password in the option `sasl` are strings. They may be undefined, for
+ * example if they come from an environment variable that isn't set.
  */
 function saslOf(sasl: SaslUser | undefined): SaslUser | undefined {
   if (sasl === undefined) return undefined
@@ -240,7 +240,7 @@ function sessionOf(session: Credentials | undefined): Credentials | undefined {
     const password = bytesOf(session.password, CONNECT)
     if (password !== null) return { id: BigInt.asIntN(64, session.id), password }
   } catch {
-    // Report the same error whichever field is wrong.
+    // Fall through to the error below, which covers a wrong id as well as a wrong password.
   }
   throw badOption('session must be { id, password } with a bigint and a Uint8Array')
 }

@@ -37,7 +37,7 @@ export class Names {
     })
   }
 
-  /** Why some names have no address. */
+  /** The error messages for the host names whose DNS lookup has failed. */
   get failures(): readonly string[] {
     return [...this.#failures.values()]
   }

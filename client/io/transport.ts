@@ -24,8 +24,7 @@ export class SocketTransport implements Transport {
   #link: LinkEvents | undefined = undefined
   #socket: Socket | undefined = undefined
   /**
-   * The reason of the last failure for each server. The key '' is for failures that concern all
-   * servers.
+   * The reason for each server's last failure. Failures that concern all servers have the key ''.
    */
   readonly #failures = new Map<string, string>()
 
@@ -123,8 +122,8 @@ export class SocketTransport implements Transport {
   }
 
   /**
-   * Records that the server has accepted the client. When that connection is lost, all names are
-   * resolved again.
+   * Records that the server has accepted the client. If this connection is lost later, the host
+   * names of all servers are resolved again.
    */
   #taken(): void {
     this.#left = []

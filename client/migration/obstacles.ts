@@ -62,7 +62,7 @@ export type ObstacleName =
 export interface TargetCluster {
   readonly voters: number
   readonly firstId: number
-  /** Keys of zoo.cfg and system properties, as in `OldSettings`. */
+  /** The new cluster's zoo.cfg keys and system properties, in the form of `OldSettings.keys`. */
   readonly keys: ReadonlyMap<string, string>
   /** The ids of the old members that are gone, and so aren't expected to be serving. */
   readonly gone?: ReadonlySet<number>
@@ -86,9 +86,9 @@ export function obstacle(
 }
 
 /**
- * The new voters need a range of consecutive server ids that no old member uses. Returns the first
- * id of such a range. If every range in MIGRATION_FIRST_IDS is in use, returns the start of the
- * first range.
+ * Returns the first server id for the new voters, which need a range of consecutive ids that no old
+ * member uses. The candidates are in MIGRATION_FIRST_IDS. If none of those ranges is free, the
+ * first candidate is returned anyway.
  */
 export function freeFirstId(old: readonly Member[]): number {
   const free = MIGRATION_FIRST_IDS.find(first => !old.some(({ id }) => isInBlock(id, first)))
@@ -312,9 +312,9 @@ function* ofSecurity(
         : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
-  // A JAAS file may configure SASL for clients, between members, or both. So if the old members
-  // have one and don't reveal all their settings, we can't be sure, and assume that they use SASL
-  // with each other.
+  // The old members may have a JAAS file without revealing all their settings. Such a file may
+  // configure SASL for clients, between members, or both. We can't tell which, so we assume that
+  // the members use SASL with each other.
   const hasJaas = keys.has('java.security.auth.login.config')
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true

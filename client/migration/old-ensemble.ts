@@ -55,8 +55,8 @@ export interface OldQuestions {
 export interface OldServer {
   readonly place: HostPort
   /**
-   * The server's entry in the configuration. Undefined if the configuration is unknown and the user
-   * has named this server.
+   * The server's entry in the ensemble's configuration. It is undefined if the configuration is
+   * unknown, and we know of this server only because the user named it.
    */
   readonly member: Member | undefined
   readonly state: OldState | undefined

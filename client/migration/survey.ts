@@ -47,8 +47,8 @@ export async function surveyOld(
 ): Promise<OldEnsemble> {
   const { named, known, isOld = () => true, adminPort } = survey
   const first = known ? [] : await Promise.all(named.map(place => askServer(ask, place, undefined)))
-  // Ignore the configuration of a standalone server. If it was started on an ensemble's data, it
-  // still lists that ensemble's members, although it no longer belongs to them.
+  // Ignore the configuration that a standalone server reports. A server that was started on an
+  // ensemble's data still lists that ensemble's members, although it is no longer one of them.
   const listed = first
     .filter(({ state }) => state?.mode !== 'standalone')
     .map(({ session }) => membershipIn(session?.config))

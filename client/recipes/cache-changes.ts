@@ -20,8 +20,8 @@ export function isSameVersion(
   other: Pick<ZnodeData, 'stat'>,
 ): boolean {
   const { mzxid, czxid, mtime } = other.stat
-  // Also compare the modification time, because servers that have lost their data use the same
-  // zxids again.
+  // Also compare the modification time, because servers that have lost their data may reuse old
+  // zxids for different writes.
   return one?.stat.mzxid === mzxid && one.stat.czxid === czxid && one.stat.mtime === mtime
 }
 

@@ -1,7 +1,7 @@
 /**
  * Keeps a local copy of a subtree. A persistent recursive watch reports which znodes have changed,
- * and each of them is read again. So the copy of a znode never goes back in time, and a change is
- * reported only once its new content has been read.
+ * and the cache reads each of them again. So a cached znode never reverts to an older value. The
+ * cache reports a change only after it has read the new content.
  */
 import { nameOf, parentOf } from '../../lib/wire/paths.ts'
 import { childOf } from '../chroot.ts'
@@ -20,9 +20,9 @@ import { AbortController, signalOf, type Waiting } from './steps.ts'
 const READS_MAX = 256
 
 /**
- * Represents a caller that is waiting until certain znodes have been read. Each read gets an
- * increasing number. For each path that the caller still waits for, `open` holds the number from
- * which a read of that path is recent enough.
+ * A caller that is waiting until certain znodes have been read again. Each read gets a sequence
+ * number. `open` maps each path that the caller still waits for to a minimum sequence number. An
+ * earlier read of that path doesn't count, because it may miss a change.
  */
 interface Round {
   readonly open: Map<string, number>
@@ -51,7 +51,7 @@ export class Cache {
   readonly #rounds = new Set<Round>()
   readonly #feeds = new Set<CacheChanges>()
   #watch: Watch | undefined = undefined
-  /** True from the loss of a connection until the watch reports that it was restored. */
+  /** True from the moment that the connection is lost until the watch reports `reconnected`. */
   #isCutOff = false
   #off = (): void => {}
   readonly #over = new AbortController()
@@ -271,7 +271,7 @@ export class Cache {
     for (const feed of this.#feeds) feed.changed(path)
   }
 
-  /** Resolves when all znodes that are known to have changed have been read again. */
+  /** Waits until the cache has read every znode that is currently known to have changed. */
   async #round(): Promise<void> {
     if (this.#isOver) throw this.#error
     const open = new Map(this.#reading)
@@ -301,8 +301,8 @@ export class Cache {
     this.#off()
     for (const { reject } of this.#rounds) reject(this.#error)
     this.#rounds.clear()
-    // When the client is being closed, a read may fail with `closing` before the state changes.
-    // That is a normal end, so the loops must not throw.
+    // While the client is being closed, a read may fail with `closing` before the client's state
+    // changes. That is a normal end, so the `for await` loops over the cache must not throw.
     const fault = hasCode(error, 'closing') ? undefined : error
     for (const feed of this.#feeds) feed.end(fault)
     this.#feeds.clear()

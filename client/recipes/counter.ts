@@ -21,8 +21,8 @@ interface State {
   readonly value: number
   readonly version: number
   /**
-   * The session that read this state. A later session must not rely on the state, because the
-   * servers may have lost their data in between.
+   * The session in which this state was read. A later session must not rely on the state, because
+   * the servers may have lost their data between the two sessions.
    */
   readonly session: bigint | undefined
 }
@@ -37,8 +37,9 @@ export class Counter {
   readonly #options: RecipeOptions
   readonly #witness: WriteWitness
   /**
-   * The state after this client's last change, which saves a read before the next change. It is
-   * cleared when a write shows that another client has changed the counter.
+   * The counter's state after this client's last change. The next change starts from this state
+   * instead of reading the znode. The state is cleared when a write shows that another client has
+   * changed the counter.
    */
   #known: State | undefined = undefined
 
@@ -103,9 +104,10 @@ export class Counter {
   }
 
   /**
-   * Adds a persistent child to the counter's znode, so that servers never delete it. An empty znode
-   * may be a container that another recipe has created as a parent, and servers delete containers
-   * that have no children. The stat doesn't reveal whether a znode is a container.
+   * Adds a persistent child to the counter's znode, so that servers never delete that znode. A
+   * counter znode without data may be a container znode, which another recipe created as a parent.
+   * Servers delete a container when its last child is gone. The stat doesn't reveal whether a znode
+   * is a container.
    */
   async #keep(signal: Signal | undefined): Promise<void> {
     const path = childOf(this.#path, KEEP_NAME)

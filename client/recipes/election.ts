@@ -15,8 +15,8 @@ import {
 } from './steps.ts'
 
 /**
- * Candidates also wait for znodes named `__lock__`, because kazoo's Election uses the same znode
- * names as its lock.
+ * Candidates also wait for znodes with `__lock__` in their name, because kazoo's Election recipe
+ * gives its znodes such names.
  */
 const RULES: LineRules = { name: 'latch-', rivals: ['latch-', '__lock__'] }
 

@@ -62,9 +62,9 @@ export class Ephemeral {
       onCreated = resolve
     })
     this.ended = this.#stay(onCreated).catch((error: unknown) => {
-      // Treat these errors as a normal end. When the client is closed, the server deletes the znode
-      // before the client reports that it is closed. This class may then try to create the znode
-      // again, and that request fails.
+      // Treat these errors as a normal end. While the client is closing, the server deletes the
+      // znode. This class may notice the deletion before it learns that the client is closed. It
+      // then tries to create the znode again, and that request fails.
       if (!hasCode(error, 'closing', 'sessionExpired')) throw error
     })
     const never = this.ended.then(() => {
@@ -157,7 +157,7 @@ export class Ephemeral {
   }
 }
 
-/** Waits for the znode, and closes it if the waiting fails. */
+/** Waits until the znode has been created. If the wait fails or is aborted, closes `znode`. */
 export async function whenCreated<T extends Ephemeral>(znode: T, { signal }: Waiting): Promise<T> {
   try {
     await orAbort(znode.created, signal)

@@ -11,7 +11,10 @@ import type { Created } from '../znodes.ts'
 import { AbortController, removeOwn, untilClient } from './steps.ts'
 
 declare global {
-  /** The part of the platform's AbortSignal that pure code needs in order to pass it on. */
+  /**
+   * Declares just enough of the platform's AbortSignal for code that is compiled without Node.js
+   * types to pass a signal on.
+   */
   interface AbortSignal {
     readonly aborted: boolean
   }
@@ -88,17 +91,17 @@ export class Hold {
   }
 
   /**
-   * A signal that aborts as soon as another client may have become the owner, because the session
-   * may have expired or the znode was deleted. The hold then removes its znode, so that it does not
-   * block the other clients.
+   * A signal that aborts as soon as another client may have become the owner. That happens if the
+   * session may have expired, or if the znode was deleted. The hold then removes its znode, so that
+   * the znode doesn't block other clients.
    */
   get signal(): AbortSignal {
     return this.#aborter.signal
   }
 
   /**
-   * Whether this client certainly still owns the hold. This is correct even right after the process
-   * was paused, whereas `signal` aborts only once a timer has fired.
+   * Whether this client is certain that it still owns the hold. The value is correct even right
+   * after a pause of the process. `signal` may be late in that case, because it waits for a timer.
    */
   get isCertain(): boolean {
     if (this.#zk.isInDoubt) this.#lose(IN_DOUBT)
@@ -131,16 +134,17 @@ export class Hold {
   }
 
   /**
-   * Watches the znode, because an administrator may delete it. If the server refuses the watch, the
-   * hold polls instead. Waiting until the server accepts a watch would block all clients that are
-   * waiting for the lock.
+   * Watches the hold's znode, because an administrator may delete it. If the server refuses to set
+   * the watch, this method polls the znode instead. It must not wait until the server accepts a
+   * watch, because the znode would block all clients that want the lock for that whole time.
    */
   async #watch(refusals: number = 0): Promise<void> {
     const zk = this.#zk
     const { signal } = this.#over
     const watch = ({ type }: WatchEvent): void => {
       if (type === 'deleted') this.#lose(DELETED)
-      // Ignore an error here, because the signal already carries it as its reason.
+      // Ignore an error here, because `#watch` has already made it the reason why the hold was
+      // lost.
       else if (this.#removal === undefined) this.#watch().catch(() => {})
     }
     const poll = async (error: unknown): Promise<void> => {
@@ -168,8 +172,8 @@ export class Hold {
 export async function runWith<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
   try {
     const result = await work(hold)
-    // Check the signal too. If `work` has released the hold itself, the hold is no longer certain,
-    // but it wasn't lost.
+    // `isCertain` is false if the hold was lost, but also if `work` has released it. So check the
+    // signal too, which aborts only if the hold was lost.
     if (!hold.isCertain && hold.signal.aborted) throw (hold.signal as AbortSignal & Signal).reason
     return result
   } finally {

@@ -1,6 +1,6 @@
 /**
- * A waiting line of clients below a znode. The clients at the front hold the lock, a lease or the
- * leadership.
+ * A waiting line of clients, each represented by a child of the same znode. The clients at the
+ * front hold a lock, a semaphore lease or the leadership.
  */
 import type { Signal } from '../ask.ts'
 import { childOf } from '../chroot.ts'
@@ -13,8 +13,8 @@ import { Hold } from './hold.ts'
 import { childrenOf, createOwn, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
 
 /**
- * How the znodes of a line are named. Each name ends with one of these prefixes and a sequence
- * number.
+ * Describes the znodes of a waiting line. A znode's name ends with a prefix, such as `name` or one
+ * of `rivals`, and then a sequence number.
  */
 export interface LineRules {
   /** The prefix of this client's znode. */
@@ -24,8 +24,8 @@ export interface LineRules {
    */
   readonly rivals: readonly string[]
   /**
-   * How many clients can have their turn at the same time. This client has its turn when fewer
-   * rivals than this are ahead of it. Default: 1.
+   * How many clients are admitted at the same time. This client is admitted when fewer than this
+   * many rival znodes are ahead of its own. Default: 1.
    */
   readonly places?: number
 }
@@ -50,7 +50,7 @@ export class Line {
     return (await this.#stand(data, true, signal))!
   }
 
-  /** Returns undefined instead of waiting for other clients. */
+  /** Like `enter`, but returns undefined instead of waiting for other clients. */
   async tryEnter(data: Data, signal: Signal | undefined): Promise<Hold | undefined> {
     return await this.#stand(data, false, signal)
   }
@@ -80,8 +80,7 @@ export class Line {
           if (hold !== undefined) return hold
           await orAbort(removeOwn(zk, own.path), signal)
           if (turn === 'behind') return undefined
-          // The session has expired, or the znode was deleted: this client goes to the end of the
-          // line.
+          // The session has expired, or the znode was deleted. Start again at the end of the line.
         } catch (error) {
           void removeOwn(zk, own.path).catch(() => {})
           throw error
@@ -97,8 +96,9 @@ export class Line {
     const { places = 1 } = this.#rules
     const name = own.path.slice(own.path.lastIndexOf('/') + 1)
     /**
-     * Returns the rivals ahead of this client, or undefined if its own znode is gone or about to
-     * expire.
+     * Returns the znodes ahead of this client's znode that it must wait for (see
+     * `LineRules.rivals`). Returns undefined if this client's znode is gone, or belongs to an
+     * earlier session.
      */
     const rivalsBefore = (children: readonly string[]): readonly string[] | undefined => {
       if (!children.includes(name) || own.stat.ephemeralOwner !== zk.session?.id) return undefined
@@ -106,7 +106,8 @@ export class Line {
     }
     let refusals = 0
     /**
-     * Polls if the server has refused the watch. Otherwise this client could miss its turn, and
+     * Handles a watch that the server has refused: it pauses, and then makes the loop check the
+     * line again. Without this polling, the client wouldn't notice when it reaches the front, and
      * would block the clients behind it.
      */
     const poll = async (error: unknown): Promise<boolean> => {
@@ -120,15 +121,16 @@ export class Line {
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
       if (places > 1) {
-        // If several clients can have their turn at once, as with a semaphore, this client's turn
-        // can come when any client ahead of it leaves. So watch the whole list of children.
+        // A semaphore admits several clients at once, so this client may be admitted when any
+        // client ahead of it leaves. It therefore watches the whole list of children.
         const isDue = async ({ watch }: Watched): Promise<boolean> => {
           const { children } = await zk.getChildren(this.path, { watch })
           return (rivalsBefore(children)?.length ?? 0) < places
         }
         await untilEvent(zk, this.path, watched => isDue(watched).catch(poll), signal)
       } else {
-        // Each client watches only the one before it, so that a release wakes few clients.
+        // Each client watches only the znode directly ahead of its own, so that a release wakes few
+        // clients.
         const last = childOf(this.path, before.at(-1)!)
         await untilEvent(zk, last, ({ watch }) => zk.getData(last, { watch }).catch(poll), signal)
       }

@@ -29,9 +29,9 @@ export class Queue {
   readonly #options: RecipeOptions
   readonly #offers: WriteWitness
   /**
-   * Removals use a separate WriteWitness, because each one runs its writes in order. While the
-   * servers are full, an `offer` waits until items are removed, so a removal that queued behind it
-   * would never run.
+   * Removals have their own WriteWitness, because a WriteWitness runs its writes one after another.
+   * While the servers are full, an `offer` waits until items are removed. A removal that had to
+   * wait behind that `offer` would never run.
    */
   readonly #removals: WriteWitness
   /**
@@ -107,9 +107,9 @@ export class Queue {
   }
 
   /**
-   * Removes an item and returns it. Returns undefined if the item at this path is no longer the one
-   * that was read. That can happen if the queue's container znode was deleted and created again
-   * during an outage.
+   * Reads the item at `path`, removes it and returns it. Returns undefined if the item has
+   * disappeared or been replaced since it was read. Another item can get the same path if the
+   * queue's container znode is deleted and created again during an outage.
    */
   async #remove(path: string, signal: Signal | undefined): Promise<ZnodeData | undefined> {
     const read = async (): Promise<ZnodeData> => {

@@ -15,8 +15,9 @@ export class Semaphore extends Acquirable {
     checkArgument('leases', leases, COUNT, { operation: 'Semaphore', path })
     const rules = { name: 'lease-', rivals: ['lease-'], places: leases }
     const holders = new Line(zk, childOf(path, 'leases'), rules, options)
-    // Curator counts every znode below `leases` as a granted lease. So clients queue for this lock
-    // first, and only its owner may create a znode below `leases` and wait there.
+    // Curator counts every child of the znode `leases` as a granted lease, so waiting clients can't
+    // all queue there. They first queue for a separate lock under the znode `locks`. Only the
+    // client that holds this lock may create a child of `leases` and wait for a lease.
     const waiters = new Line(zk, childOf(path, 'locks'), MUTEX, options)
     super({
       path,

@@ -33,8 +33,8 @@ export interface Waiting {
  */
 export const WITNESSES_PATH = '/zkcluster-witnesses'
 /**
- * The name of a persistent child that a counter adds to its znode. If that znode is a container,
- * the child keeps the servers from deleting it.
+ * The name of a persistent child that the counter recipe adds to its znode. If that znode is a
+ * container, the child keeps the servers from deleting it.
  */
 export const KEEP_NAME = 'zkcluster-keep'
 
@@ -89,10 +89,10 @@ export async function untilClient(
 }
 
 /**
- * Calls `arm` to set a watch at `path`, and waits until the watch fires or the session ends.
- * Returns at once if `arm` returns true. It also returns at once if `arm` fails with `noNode`,
- * because no watch was set in that case. Afterwards, callers must check their condition again. The
- * watch is always removed at the end.
+ * Waits until a watch at `path` fires or the session ends. The callback `arm` must send the request
+ * that sets the watch. There is no wait if `arm` returns true. There is also none if `arm` fails
+ * with `noNode`, because no watch was set in that case. The watch is always removed at the end. The
+ * caller must then check again whether what it is waiting for has happened.
  */
 export async function untilEvent(
   zk: ZkClient,
@@ -175,8 +175,8 @@ export async function childrenOf(
 }
 
 /**
- * Returns the sorted names of the children. If the znode is missing, creates it as a container, so
- * that the watch can be set.
+ * Returns the sorted names of a znode's children. If the znode is missing, it is created as a
+ * container, because a child watch can only be set on an existing znode.
  */
 export async function sortedChildren(
   zk: ZkClient,
@@ -189,7 +189,10 @@ export async function sortedChildren(
   return participantsOf(zk, path, children).sort()
 }
 
-/** Filters out the names that aren't participants: /zookeeper and the helper znodes of recipes. */
+/**
+ * Returns the child names that stand for participants in a recipe. It leaves out /zookeeper and the
+ * helper znodes that recipes create.
+ */
 function participantsOf(zk: ZkClient, path: string, names: readonly string[]): string[] {
   return names.filter(name => {
     const child = childOf(path, name)
@@ -197,7 +200,7 @@ function participantsOf(zk: ZkClient, path: string, names: readonly string[]): s
   })
 }
 
-/** Creates an ephemeral sequential znode exactly once. */
+/** Creates an ephemeral sequential znode. A retry after a lost reply doesn't create a duplicate. */
 export async function createOwn(
   zk: ZkClient,
   parent: string,
@@ -225,9 +228,10 @@ export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
 }
 
 /**
- * Waits for the removal of an ephemeral znode. Stops waiting if the client is disconnected for so
- * long that its session may have expired. The removal is still needed then, because sessions
- * survive a restart of the servers, so it continues in the background when a server is back.
+ * Waits until `removal` has deleted an ephemeral znode. Stops waiting if the client has been
+ * disconnected for so long that its session may have expired. The session and its znode may still
+ * exist even then, because sessions survive a restart of the servers. So `removal` keeps running in
+ * the background, and deletes the znode once a server can be reached.
  */
 export async function awaitRemoval(zk: ZkClient, removal: Promise<void>): Promise<void> {
   const over = new AbortController()

@@ -36,15 +36,16 @@ interface Own {
 
 /**
  * Executes the operation. Returns false if it wasn't applied and can be tried again. If the
- * operation fails, rejects with its error. The error has `mayHaveHappened` only if the outcome
- * cannot be determined, because the session has ended or a delete was sent without a witness.
+ * operation fails, rejects with its error. The error's `mayHaveHappened` is true only if the
+ * outcome can't be determined. That happens if the session has ended, or if a delete was sent
+ * without a witness znode.
  */
 export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
 
 /**
- * The witness znodes that no write is currently using, grouped by their ACL. They are reused across
- * recipe objects, because some programs create a new counter or queue object for each write. Each
- * such object would otherwise leave a znode behind until the session ends.
+ * The witness znodes that no write is currently using, grouped by their ACL. All recipe objects of
+ * a client share these znodes. Some programs create a new counter or queue object for each write.
+ * Without sharing, each of those objects would leave a znode behind until the session ends.
  */
 const IDLE = new WeakMap<ZkClient, Map<string, Own[]>>()
 
@@ -55,13 +56,16 @@ export class WriteWitness {
   readonly #idle: Own[]
   readonly #isRemoving: boolean
   /**
-   * The name of the next witness. The name is reused until a create succeeds, so that a retry after
-   * a lost answer doesn't create a second znode.
+   * The name of the next witness znode. The same name is used until a create succeeds. That way, a
+   * retry after a lost answer doesn't create a second znode.
    */
   #nextName: string | undefined = undefined
   #last: Promise<unknown> = Promise.resolve()
 
-  /** `home` is the znode of the recipe. `isRemoving` says that all writes are deletes. */
+  /**
+   * `home` is the recipe's znode. `isRemoving` is true if all writes through this object are
+   * deletes.
+   */
   constructor(zk: ZkClient, home: string, options: RecipeOptions, isRemoving: boolean = false) {
     this.#isRemoving = isRemoving
     this.#zk = zk
@@ -74,8 +78,8 @@ export class WriteWitness {
   }
 
   /**
-   * Runs `work` after all earlier work has ended, so that writes keep the order of the calls. The
-   * signal aborts the work only while it is certain that the caller's write hasn't been applied.
+   * Runs `work` after all earlier calls have finished, so that writes happen in the order of the
+   * calls. `signal` can abort the work, except when the write may already have been applied.
    */
   async inTurn<T>(
     work: (write: WitnessedWrite) => Promise<T>,
@@ -107,8 +111,8 @@ export class WriteWitness {
   }
 
   /**
-   * Deletes a znode without a witness. If the answer is lost and the znode is gone, it is unknown
-   * which client deleted it.
+   * Deletes a znode without using a witness znode to track the outcome. If the answer is lost and
+   * the znode is gone, we can't tell whether this client or another one deleted it.
    */
   async #removeUnwitnessed(path: string, retry: Retry): Promise<boolean> {
     const zk = this.#zk
@@ -127,7 +131,8 @@ export class WriteWitness {
   }
 
   async #write(own: Own, operation: WriteOp<unknown>, retry: Retry): Promise<boolean> {
-    // A witness of an earlier session is useless, because it may disappear at any moment.
+    // Don't use a witness znode from an earlier session. It is ephemeral, so it may disappear at
+    // any moment.
     if (own.session !== this.#zk.session?.id) return false
     let isUsable = true
     try {
@@ -136,7 +141,7 @@ export class WriteWitness {
       return true
     } catch (error) {
       if (error instanceof MultiError && error.index === 0 && !isRefusal(error)) {
-        // The session has expired, or the znode was deleted.
+        // The witness znode can't be used again, because its session has expired or it was deleted.
         isUsable = false
         if (hasCode(error, 'noNode', 'badVersion')) return false
       }
@@ -151,8 +156,8 @@ export class WriteWitness {
 
   /**
    * Finds out whether a write whose answer was lost has been applied, and makes sure that it can't
-   * be applied later. To do so, it sets the witness znode to `VOID`. That write and the lost one
-   * both require the same version of the witness znode, so only one of the two can succeed.
+   * be applied later. To do so, this method sets the witness znode to `VOID`. This setData and the
+   * lost write both require the same version of the witness znode, so only one of them can succeed.
    */
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk
@@ -165,7 +170,8 @@ export class WriteWitness {
       const content = await contentOf(zk, own.path)
       if (content !== undefined) return content.text !== VOID
     } catch (error) {
-      // The caller must learn that the write may have happened.
+      // After a ZkError, the outcome is still unknown. So ignore that error and throw the write's
+      // original error, `doubt`, which tells the caller that the write may have been applied.
       if (!(error instanceof ZkError)) throw error
     }
     throw doubt
@@ -181,8 +187,9 @@ export class WriteWitness {
       this.#nextName = undefined
       return { path, session: this.#zk.session?.id, version: 0 }
     }
-    // Avoid creating the witness below the recipe's znode, where Curator would mistake it for an
-    // item.
+    // Create the witness znode in `WITNESSES_PATH` if the ACLs allow it. A child of the recipe's
+    // own znode is only the fallback, because Curator would mistake that child for one of the
+    // recipe's items.
     return (await unless('noAuth', createIn(WITNESSES_PATH))) ?? (await createIn(this.#home))
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Deletes a subtree: it checks the permissions first, and reports what it has already deleted if it
- * fails.
+ * Deletes a subtree. The permissions are checked first. If the deletion fails partway, the error
+ * reports what has already been deleted.
  */
 
 import { shownName } from '../../lib/base/shown.ts'
@@ -20,12 +20,15 @@ import { BATCH_BYTES, batchesOf, mapMany, probeWrite, unlessGone } from './reque
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
-/** How often a delete is attempted, because other clients may change the subtree meanwhile. */
+/**
+ * The number of times that a delete is attempted. It can fail if another client changes the subtree
+ * at the same time.
+ */
 const ATTEMPTS = 5
 const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
 /**
- * ACLs whose delete permission has been tested are remembered, so that each is tested only once.
- * This limits their total length, in characters.
+ * The limit for the total length, in characters, of the remembered ACLs. An ACL is remembered after
+ * its delete permission has been tested, so that it isn't tested again.
  */
 const TRIED_CHARACTERS = 200_000
 
@@ -49,7 +52,8 @@ export async function countDeletable({ zk, progress }: Walk, top: string): Promi
       if (parent.needsTry || found === 'denied') {
         parent.needsTry = false
         const failure = await probeWrite(zk, op.delete(path))
-        // A znode that the user may not read can be deleted if it has no children.
+        // The user can delete a znode without permission to read it, but only if the znode has no
+        // children.
         if (failure === 'noAuth' || (failure === 'notEmpty' && found === 'denied')) {
           const error = new ZkError('noAuth', { operation: 'delete', path })
           throw new UnfinishedError(error, 'nothing was deleted')
@@ -72,10 +76,10 @@ async function readFamily(
 }
 
 /**
- * Returns a function that says whether to test the delete permission under a parent with this ACL.
- * For each distinct ACL, the delete of one child is tested on the server. The client can't evaluate
- * the ACL itself, because only the server knows its super users, `skipACL` and the rules of each
- * scheme.
+ * Returns a function that decides whether to test the delete permission under a parent znode, given
+ * the parent's ACL. The permission is tested on the server, with one child for each distinct ACL.
+ * The client can't evaluate an ACL itself, because only the server knows the super users, `skipACL`
+ * and the rules of each scheme.
  */
 function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
   const tried = new Set<string>()
@@ -84,8 +88,9 @@ function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
     if (isOpenFor(acl, Perms.delete)) return false
     const key = JSON.stringify(acl)
     if (tried.has(key)) return false
-    // Don't remember an ACL whose digest hashes the server has hidden. A different ACL could look
-    // the same, and would then go untested.
+    // The server hides the password hashes in an ACL from clients that may not change the ACL.
+    // Don't remember an ACL with hidden hashes, because a different ACL could look the same and
+    // would then not be tested.
     if (!acl.some(isHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
     return true
   }
@@ -125,8 +130,8 @@ export async function deleteSubtree(
         },
         progress: report,
       })
-      // The root of the subtree is the last znode of the last batch, so `send` returns whether it
-      // is gone.
+      // `send` returns whether the last znode of the batch is gone. In this final batch, the last
+      // znode is the root of the subtree.
       if (await batch.send()) return batch.deleted
     }
     throw new SubtreeError(
@@ -203,9 +208,9 @@ function requestBytes({ chroot }: ZkClient, path: string): number {
 }
 
 /**
- * Deletes znodes that were read earlier. Each delete expects the version that was read, so a znode
- * that another client has changed since then isn't deleted. After a failure, `outcome` supplies the
- * text that says how far the command got.
+ * Deletes znodes that were read earlier. Each delete expects the version that was read, so it fails
+ * if another client has changed the znode since then. After a failure, `outcome` is called with the
+ * number of deleted znodes, and its result becomes part of the error message.
  */
 export async function deleteUnchanged(
   { zk, progress }: Walk,

@@ -25,9 +25,10 @@ export interface ReadZnode extends Znode {
 }
 
 /**
- * Yields the znodes of a subtree, parents first. /zookeeper is left out unless `top` lies in it.
- * Skips the branches whose data or whole ACL the user may not read. Servers do not tell clients
- * which znodes are containers or have a TTL.
+ * Yields the znodes of a subtree, parents first. /zookeeper is left out unless `top` lies in it. If
+ * the user may not read a znode's data or its full ACL, the znode and its descendants are skipped.
+ * Containers and TTL znodes are yielded as ordinary znodes, because servers don't reveal those
+ * modes to clients.
  */
 export async function* readZnodes(
   job: Job,
@@ -102,8 +103,8 @@ async function readableQuotas(job: Job, top: string): Promise<ReadonlyMap<string
 }
 
 /**
- * Whether a path belongs in a copy of `top`. Paths in /zookeeper do so only if `top` itself lies in
- * /zookeeper.
+ * Checks whether `path` should be included when the subtree at `top` is copied. Paths in /zookeeper
+ * are included only if `top` itself is in /zookeeper.
  */
 export function isCopied(path: string, top: string): boolean {
   return isWithin(top, SYSTEM_PATH) || !isWithin(path, SYSTEM_PATH)

@@ -1,4 +1,7 @@
-/** Helpers for sending requests about many znodes, which other clients may change meanwhile. */
+/**
+ * Helpers for sending requests about many znodes. Other clients may change those znodes at the same
+ * time.
+ */
 
 import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
@@ -79,5 +82,5 @@ export function batchesOf<T>(
   return batches
 }
 
-/** Half of the request size that servers accept. */
+/** About half of the largest request that servers accept by default. */
 export const BATCH_BYTES = 500_000

@@ -1,4 +1,4 @@
-/** The counter of a znode from which its sequential children get their numbers. */
+/** Reads and raises a znode's sequence counter, which numbers its sequential children. */
 
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { childOf } from '../chroot.ts'
@@ -6,17 +6,18 @@ import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
 
 /**
- * Computes the counter from a stat. The counter counts only creates, while `cversion` also counts
- * deletes.
+ * Computes a znode's sequence counter from its stat. The counter is the number of children ever
+ * created, whereas `cversion` also counts deletes.
  */
 export function sequenceOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2
 }
 
 /**
- * Estimates a parent's sequence counter from the number at the end of this child's name, and
- * returns the lowest value that the counter can have. This is needed for exports that don't record
- * the counters. Very large numbers are ignored, because they are more likely timestamps or ids.
+ * Returns the lowest value that the parent's sequence counter can have, judging by the number at
+ * the end of this child's name. This estimate is needed for export files that don't record the
+ * counters. Very large numbers are ignored, because they are more likely timestamps or ids than
+ * sequence numbers.
  */
 export function sequenceAfter(path: string): number {
   const digits = /000\d{7}$/.exec(path.slice(-10))?.[0]
@@ -37,7 +38,7 @@ const REQUEST_BYTES = 400_000
 /**
  * Raises the sequence counter of a znode to `wanted`. No request can set that counter, so this
  * function repeatedly creates and deletes a child. Each create is in the same transaction as its
- * delete. It is safe to repeat after a failure.
+ * delete. The function can safely be called again after a failure.
  */
 export async function raiseSequence(
   zk: ZkClient,

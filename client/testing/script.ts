@@ -46,11 +46,11 @@ const NO_HASH: Hash = { digest: () => new Uint8Array(16) }
 export class Script implements SessionOutputs {
   readonly session: Session
   readonly watches: Watches = new Watches()
-  /** The session's outputs in order: `dial`, `hangUp` and the state changes. */
+  /** Records, in order, the session's calls of `dial` and `hangUp` and its state changes. */
   readonly told: string[] = []
   /** Called with each new state. */
   onChange: (state: string) => void = () => {}
-  /** How often the session has reported that it certainly exists. */
+  /** How many times the session has called `confirmed` to report that it certainly still exists. */
   confirmations = 0
   nowMs = 1000
   isDialing = false

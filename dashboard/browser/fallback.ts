@@ -53,8 +53,8 @@ export function moveWhenLost(live: Store<Live>): void {
 }
 
 /**
- * Returns the first other member that answers, or undefined if none does. That happens, for
- * example, if the browser reaches the page through a port-forward.
+ * Returns the first of `members` that answers, or undefined if none does. All of them may be
+ * unreachable, for example if the browser loaded the page through a port-forward.
  */
 async function firstThatAnswers(members: readonly Member[]): Promise<Member | undefined> {
   for (const member of members) {
@@ -63,7 +63,7 @@ async function firstThatAnswers(members: readonly Member[]): Promise<Member | un
       await fetch(addressAt(member, ''), { mode: 'no-cors', cache: 'no-store', signal })
       return member
     } catch {
-      // Try the next one.
+      // This member is unreachable, so try the next one.
     }
   }
   return undefined

@@ -96,7 +96,10 @@ export class LiveLink {
     this.#silence = setTimeout(() => this.#silent(), SILENCE_MS)
   }
 
-  /** Handles a silent member, which may hang while its connections stay open. */
+  /**
+   * Called when the member has been silent for SILENCE_MS. A member can hang while its connections
+   * stay open, so the page first sends a query, and then closes the connection.
+   */
   #silent(): void {
     const socket = this.#socket
     if (this.#wasAsked || socket?.readyState !== WebSocket.OPEN) {

@@ -14,9 +14,10 @@ const CHILDREN_MAX = 100
 const AT_ONCE = 50
 
 /**
- * Compares the ACLs that the logged-in session `member` and the session `anonymous` can read, first
- * at `selected` and then from the root down. Returns undefined if the logged-in session can see
- * more, which proves the password. Otherwise returns the reason to doubt the password.
+ * Checks a password by comparing the ACLs that two sessions can read: `member` is logged in, and
+ * `anonymous` is not. It looks at the path `selected` first, and then searches the tree from the
+ * root. Returns undefined if `member` can see more, which proves that the password is right.
+ * Otherwise returns a message that says why the password may be wrong.
  */
 export async function doubtAbout(
   user: string,
@@ -36,8 +37,9 @@ export async function doubtAbout(
       return
     }
     if (JSON.stringify(own) !== JSON.stringify(open)) isProven = true
-    // This entry gives the user the admin permission, so with the right password the server
-    // wouldn't have hidden its hash.
+    // The server shows the hash in a digest ACL only to clients with the admin permission. Other
+    // clients see `user:x`. So if an entry gives this user that permission and we still see
+    // `user:x`, the password must be wrong.
     if (own.some(({ id, perms }) => id === `${user}:x` && perms & Perms.admin)) wrong ??= path
     const { children = [] } = (await member.getChildren(path).catch(() => undefined)) ?? {}
     for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childOf(path, name))

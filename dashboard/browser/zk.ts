@@ -1,4 +1,6 @@
-/** The client of `client/` in a browser: a session over the WebSocket `/zk`. */
+/**
+ * Runs the ZooKeeper client from `client/` in a browser. Its session uses the WebSocket at `/zk`.
+ */
 import md5 from 'node-forge/lib/md5.js'
 import { ZkClient } from '../../client/client.ts'
 import { type ClientPorts, Driver, type LinkEvents, type Transport } from '../../client/driver.ts'
@@ -124,9 +126,11 @@ export class PageSession {
   }
 
   /**
-   * Opens a new session as this user. If the login is refused, the current session stays in use. If
-   * `selected` is given, a digest login also fails, with DoubtError, unless some ACL proves that
-   * the password is right.
+   * Opens a new session as this user. If the login is refused, the current session stays in use.
+   *
+   * If the path `selected` is given, the password of a digest login is checked too, starting at
+   * that path. The new session must be able to see more than an anonymous one. Otherwise this
+   * method rejects with DoubtError.
    */
   async logIn(login: Login, selected: string | undefined): Promise<void> {
     const client = openSession(this.#url, login)

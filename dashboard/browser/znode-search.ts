@@ -14,7 +14,7 @@ export interface Search {
   readonly found: readonly string[]
   /** Number of names that were compared. */
   readonly seen: number
-  /** Number of folders without read permission. */
+  /** The number of znodes whose children the user has no permission to read. */
   readonly hidden: number
   /** Why the search ended early. */
   readonly fault: string | undefined
@@ -66,7 +66,8 @@ export class ZnodeSearch {
         const { children } = await this.#zk.getChildren(path)
         seen += children.length
         for (const name of children) {
-          // A folder may have 100,000 matches, and the page cannot draw so many links.
+          // Stop at the limit even within one znode's children. There may be 100,000 matches among
+          // them, and the page can't draw that many links.
           if (found.length >= FOUND_MAX) break
           if (name.toLowerCase().includes(this.#wanted)) found.push(childOf(path, name))
         }

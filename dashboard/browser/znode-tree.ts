@@ -43,8 +43,8 @@ export class ZnodeTree {
   }
 
   /**
-   * Stops following the tree when the page shows another view. Otherwise each folder would be read
-   * again after every change.
+   * Stops updating the tree. Call this when the page switches to another view. Otherwise each open
+   * folder would still be read again after every change.
    */
   end(): void {
     this.#isOver = true
@@ -85,7 +85,7 @@ export class ZnodeTree {
     await Promise.all(closed.map(above => this.open(above)))
   }
 
-  /** Reads the stats of these rows, and drops all others. */
+  /** Reads the stats of the znodes at `paths`, and forgets the stats of all other znodes. */
   async show(paths: readonly string[]): Promise<void> {
     try {
       const found = await Promise.all(

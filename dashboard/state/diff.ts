@@ -7,8 +7,8 @@ export interface DiffLine {
 }
 
 /**
- * The limit for the product of the two texts' line counts, which determines the work of the
- * comparison. Above it, the old lines are shown as removed and the new ones as added.
+ * The cost of a comparison is the number of old lines times the number of new lines. If the cost is
+ * above this limit, the old lines are simply shown as removed and the new ones as added.
  */
 const CELLS_MAX = 4_000_000
 /** How many equal lines are shown around a change. */
@@ -32,7 +32,10 @@ function signed(sign: DiffLine['sign'], lines: readonly string[]): readonly Diff
   return lines.map(text => ({ sign, text }))
 }
 
-/** Compares the differing middle parts, using their longest common subsequence. */
+/**
+ * Compares two lists of lines by finding their longest common subsequence. The caller has already
+ * removed the equal lines at the start and at the end.
+ */
 function middleOf(a: readonly string[], b: readonly string[]): readonly DiffLine[] {
   const width = b.length + 1
   if ((a.length + 1) * width > CELLS_MAX) return [...signed('-', a), ...signed('+', b)]

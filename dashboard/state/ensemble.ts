@@ -29,15 +29,16 @@ export function leaderOf(members: readonly Member[]): Member | undefined {
 }
 
 /**
- * The extra lag, in transactions, that is tolerated. Opening or closing a session takes a
- * transaction that no member counts as a write, so the write rate doesn't account for those.
+ * The number of transactions that a member may lag behind, on top of the lag that the write rate
+ * explains. Opening or closing a session is a transaction too, but isn't included in the write
+ * rate.
  */
 const UNCOUNTED = 10
 
 /**
  * Returns how many of the leader's transactions the member lacks. Members report at different
- * moments within each second, so a lag of up to two seconds' writes doesn't count. Returns
- * undefined if the lag is unknown, or if the member is in another epoch.
+ * moments, so the result is 0 if the lag amounts to no more than about two seconds of writes.
+ * Returns undefined if the lag is unknown, or if the member is in another epoch.
  */
 export function lagOf(member: Member, members: readonly Member[]): number | undefined {
   const zxid = leaderOf(members)?.zxid
@@ -72,7 +73,7 @@ const LITTLE_DISK_BYTES: number = 2 ** 30
 const OTHER_ADDRESS =
   'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.'
 
-/** The most serious problem, and what to do about it. */
+/** Returns the most serious problem of the ensemble, with advice on what to do about it. */
 export function adviceOf(live: Live): Advice {
   const { link, members } = live
   if (members.length === 0) return advice('busy', 'Waiting for data from this member.')
@@ -92,7 +93,7 @@ export function adviceOf(live: Live): Advice {
   )
 }
 
-/** Returns the advice for a split, if a member has detected a second ensemble. */
+/** Returns the advice for a split brain, if a member has detected a second ensemble. */
 export function twoEnsembles(members: readonly Member[]): Advice | undefined {
   const witness = members.find(({ split }) => split !== undefined)
   if (witness === undefined) return undefined
@@ -105,7 +106,10 @@ export function waitingMembers(members: readonly Member[]): readonly Member[] {
   return members.filter(({ refusal }) => refusal !== null && !refusal.startsWith(NO_ADMIN_SERVER))
 }
 
-/** An election is reported as a problem once it has lasted for this many samples. */
+/**
+ * An election is reported as a problem after this many samples of the ensemble's state, which are
+ * taken once a second.
+ */
 const ELECTION_SAMPLES = 5
 
 /**
@@ -116,9 +120,9 @@ export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   if (link !== 'live' || members.length === 0) return undefined
   const { voters, needed } = quorumOf(members)
   const hasLeader = leaderOf(members) !== undefined
-  // While there is a leader, count only hung voters as absent, because a leader notices those only
-  // after syncLimit. Voters that merely appear to be down may be behind a firewall. If too many had
-  // really failed, the leader would have stepped down.
+  // While there is a leader, don't count voters that appear to be down, because they may just be
+  // behind a firewall. If too many of them had really failed, the leader would have stepped down.
+  // Do count hung voters, because a leader doesn't notice a hung voter until syncLimit has passed.
   const absent = members.filter(({ isVoter, role, isHung }) => {
     return isVoter && (hasLeader ? isHung === true : role === 'down' || role === 'unknown')
   })
@@ -179,8 +183,9 @@ export function memberProblems(
 }
 
 /**
- * Returns the advice for disk and memory problems. These problems take precedence over advice about
- * a member's role, because a member that waits for its disk doesn't look for a leader.
+ * Returns the advice for disk and memory problems. This advice takes precedence over advice about a
+ * member's role, because a disk problem can be the cause: a member that waits for its disk doesn't
+ * look for a leader.
  */
 function problemAdvice(members: readonly Member[]): Advice | undefined {
   const [first] = memberProblems(members)
@@ -235,7 +240,7 @@ function silent(members: readonly Member[]): Advice | undefined {
   return advice('warn', text, 'Enable the AdminServer there, or allow the four-letter word srvr.')
 }
 
-/** The members and links that are slow, according to all members that report. */
+/** Returns the slow members and links, combining the findings of all members. */
 export function delaysOf(members: readonly Member[]): readonly DelayFinding[] {
   return mergedFindings(members.flatMap(member => member.slow ?? []))
 }
@@ -243,7 +248,8 @@ export function delaysOf(members: readonly Member[]): readonly DelayFinding[] {
 function delayAdvice(members: readonly Member[]): Advice | undefined {
   const all = delaysOf(members)
   const finding = all.find(({ kind }) => kind !== 'quorumPort') ?? all[0]
-  // A closed quorum port does no harm yet, so a member that is down is reported first.
+  // An unreachable quorum port does no harm until its member becomes the leader. So skip this
+  // advice if there is a more urgent problem, such as a member that is down.
   if (finding === undefined || (finding.kind === 'quorumPort' && missing(members))) return undefined
   return advice('warn', findingText(finding), DELAY_REMEDIES[finding.kind])
 }
@@ -297,8 +303,8 @@ function slow({ members, samples }: Live): Advice | undefined {
 }
 
 /**
- * The median flush time, so that a single slow flush of a busy disk doesn't count. It is 0 without
- * flushes.
+ * Returns the median of a member's recent flush times, or 0 if there were no flushes. The median
+ * ignores a single slow flush on a busy disk.
  */
 function recentFlushMs(member: Member, samples: readonly Sample[]): number {
   const earlier = samples.slice(-FSYNC_SAMPLES).flatMap(({ members }) => members)
@@ -308,8 +314,8 @@ function recentFlushMs(member: Member, samples: readonly Sample[]): number {
 }
 
 /**
- * Whether a disk is getting full, well before the member refuses writes. On small volumes, less
- * free space is required.
+ * Checks whether a disk is getting full. This becomes true well before the member refuses writes.
+ * On small volumes, the threshold for free space is lower.
  */
 function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
   if (freeBytes === null || sizeBytes === null) return false
@@ -335,8 +341,9 @@ function healthy(members: readonly Member[]): Advice {
 }
 
 /**
- * Adds a note about unevenly spread clients. The note isn't a warning, because clients may be meant
- * to use only some members, such as observers.
+ * Adds a note to the advice if clients are spread unevenly over the members. The note isn't a
+ * warning, because the imbalance may be intended. For example, clients may be meant to use only the
+ * observers.
  */
 function withImbalance(good: Advice, members: readonly Member[]): Advice {
   const text = imbalanceText(

@@ -1,11 +1,11 @@
-/** Whether a new ACL takes away the access of the user who saves it. */
+/** Checks whether a new ACL would take away the access of the user who saves it. */
 import type { Identity } from '../../client/client.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 
 /**
- * Returns the question to ask before saving, or undefined if the user certainly keeps `admin` and
- * `read`.
+ * Returns a question that asks the user to confirm the new ACL. Returns undefined if the user is
+ * sure to keep the permissions `admin` and `read`.
  */
 export function lockOutQuestion(
   before: readonly AclEntry[],
@@ -13,9 +13,10 @@ export function lockOutQuestion(
   identities: readonly Identity[],
 ): string | undefined {
   const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
-  // Servers don't reveal the hash of the logged-in digest user, so an entry with the same user name
-  // may be for another password. A digest entry certainly belongs to this user only if it is the
-  // only entry that could give them the admin permission.
+  // A digest entry holds a user name and a password hash, but servers don't tell us the hash of the
+  // logged-in user. So an entry with this user's name may be for another password. We can identify
+  // the user's entry in one case only: if it is the only entry in the current ACL that could give
+  // the user the admin permission.
   const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
   const isProven = ({ scheme, id }: AclEntry): boolean =>
     scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)
@@ -29,7 +30,8 @@ export function lockOutQuestion(
 }
 
 function matches({ scheme, id }: AclEntry, identities: readonly Identity[]): boolean {
-  // `auth` always means the current user, because servers refuse that scheme without a login.
+  // The scheme `auth` stands for the user who saves the ACL, so it always matches. If that user
+  // isn't logged in, the server refuses the ACL.
   if (scheme === 'world' || scheme === 'auth') return true
   const user = scheme === 'digest' ? id.split(':')[0] : id
   return identities.some(each => each.scheme === scheme && each.user === user)

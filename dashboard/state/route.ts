@@ -7,7 +7,9 @@ export interface Route {
   readonly view: View
   /** Path of the selected znode. */
   readonly path: string
-  /** The member whose dashboard has redirected the browser to this page. */
+  /**
+   * The member that stopped responding, if that made the dashboard switch to the current member.
+   */
   readonly movedFrom: number | undefined
 }
 

@@ -61,8 +61,8 @@ export function topsOf(paths: readonly string[]): readonly string[] {
 }
 
 /**
- * Groups the names of the open folders by their parent. For 100,000 children, looking up full paths
- * instead of names would take ten times as long.
+ * Groups the names of the open folders by their parent. A caller can then check by name whether a
+ * child is open. For 100,000 children, that is ten times as fast as checking by full path.
  */
 function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
   const open = new Map<string, Set<string>>()
@@ -76,8 +76,9 @@ function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
 }
 
 /**
- * Returns the index of a path's row, or -1. Names are compared first, which is faster: JavaScript
- * engines build a concatenated string such as `row.path` only when it is used.
+ * Returns the index of a path's row, or -1. Comparing the names first is faster, because it avoids
+ * using `row.path` for most rows. JavaScript engines build such a concatenated string only when it
+ * is used.
  */
 export function lineOf(rows: readonly Row[], path: string): number {
   const wanted = nameOf(path) || '/'

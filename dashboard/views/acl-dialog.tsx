@@ -142,8 +142,8 @@ function EntryFields({ name, entry, onChange }: EntryProps): JSX.Element {
         autocapitalize="off"
         required
         disabled={scheme === 'world' || scheme === 'auth'}
-        // Require something that looks like a hash. A password entered in its place would lock the
-        // user out, and would be visible in the ACL.
+        // A digest id must look like `user:hash`. If someone entered a password instead of the
+        // hash, they would lock themselves out, and the password would be visible in the ACL.
         pattern={scheme === 'digest' ? '[^:]*:[A-Za-z0-9+\\/=]{28,}' : undefined}
         title={
           scheme === 'digest' ? 'user:hash. For a password, log in and choose auth' : undefined

@@ -1,4 +1,7 @@
-/** What every view shows above its content: a split, a lost quorum, disk or memory problems. */
+/**
+ * The alerts that every view shows above its content: an ensemble that has split in two, a lost
+ * quorum, and disk or memory problems.
+ */
 import type { JSX } from 'preact'
 import { shownName, shownText } from '../../lib/base/shown.ts'
 import {

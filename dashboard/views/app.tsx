@@ -126,8 +126,8 @@ function LinkState({ live }: { readonly live: Live }): JSX.Element {
 }
 
 /**
- * Shows links to the other members' dashboards. They are for users who don't want to wait for the
- * automatic redirect, and for cases where the page can't check which members are running.
+ * Shows links to the other members' dashboards. The links help users who don't want to wait for the
+ * automatic redirect. They also help when the page can't check which members are running.
  */
 function FallbackLinks({ live }: { readonly live: Live }): JSX.Element {
   const others = fallbackMembers(live)

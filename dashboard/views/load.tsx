@@ -1,4 +1,7 @@
-/** A chart of all members. The table below it selects the metric and shows the present values. */
+/**
+ * Charts one metric for all members. A table below the chart shows the current values, and lets the
+ * user select the metric.
+ */
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'

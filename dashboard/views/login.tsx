@@ -5,12 +5,19 @@ import { Dialog } from './dialog.tsx'
 
 export interface LoginProps {
   readonly session: PageSession
-  /** The selected znode, which is probably the reason for the log-in. */
+  /**
+   * The selected znode, which the user probably wants to access after logging in. To check a digest
+   * password, the dashboard tests whether the login gives more access than an anonymous session
+   * has. That test starts at this znode.
+   */
   readonly path: string
   readonly onClose: () => void
 }
 
-/** The login dialog. Servers accept any digest user, but only known SASL users. */
+/**
+ * The login dialog. A server accepts any digest login, even with a wrong password, but it accepts a
+ * SASL login only from a known user.
+ */
 export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element {
   const [user, setUser] = useState('')
   const [password, setPassword] = useState('')

@@ -177,7 +177,10 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
   )
 }
 
-/** Repeats the query every few seconds, and soon after the user has typed. */
+/**
+ * Runs the query `ask`, and repeats it every few seconds. It also runs the query shortly after the
+ * user has typed a search text.
+ */
 function useAnswer<Row>(
   { ask, isLive, text }: PagesProps<Row>,
   from: number,

@@ -86,8 +86,8 @@ export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.El
 }
 
 /**
- * The most znodes that are read for a preview. For larger subtrees, only their number and the first
- * level are shown.
+ * The maximum number of znodes that are read for a preview. If there are more, the preview shows
+ * only the number of znodes and the first level of children.
  */
 const READ_MAX = 5000
 const SHOWN_MAX = 200

@@ -31,8 +31,8 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
 
   useEffect(() => {
     setCursor(selected)
-    // Open the folders above the selected znode. If the root is selected, open the root itself,
-    // because users want to see its children.
+    // Open the ancestors of the selected znode. If the root is selected, users want to see its
+    // children. Revealing a made-up child, `/x`, opens the root.
     void tree.reveal(selected === '/' ? '/x' : selected)
   }, [tree, selected])
   useEffect(() => {

@@ -28,7 +28,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   const { user } = session
   const [, redraw] = useState({})
   useEffect(() => {
-    // The state may have changed since the view was drawn.
+    // The client's connection state may have changed between the rendering and this effect.
     redraw({})
     return zk.on('state', () => redraw({}))
   }, [zk])

@@ -51,9 +51,10 @@ function byBytes(before: number, bytes: Uint8Array, start: number, end: number):
 }
 
 /**
- * Sums four words in each step. Bytes 0 and 2 of the words are summed in the lanes of `even`, and
- * bytes 1 and 3 in those of `odd`. Multiplying such a sum by `(x << 16) | y` leaves x times its
- * lower lane plus y times its upper lane in the upper half of the product.
+ * Computes the checksum four 32-bit words at a time. `even` holds two 16-bit sums, one for byte 0
+ * and one for byte 2 of the words. `odd` does the same for bytes 1 and 3. Multiplying such a pair
+ * by `(x << 16) | y` gives a weighted sum in the upper half of the product: x times the lower sum
+ * plus y times the upper sum.
  */
 function byWords(before: number, view: DataView, start: number, end: number): number {
   let a = before & 0xffff
@@ -72,7 +73,9 @@ function byWords(before: number, view: DataView, start: number, end: number): nu
       const odd2 = odd1 + ((word2 >> 8) & LANES)
       const odd3 = odd2 + ((word3 >> 8) & LANES)
       const odd = odd3 + ((word4 >> 8) & LANES)
-      // In `b`, a byte counts 4, 3, 2 or 1 times within its word, and 4 times for each later word.
+      // Adler-32 adds the running sum `a` to `b` after every byte. So by the end of a word, its
+      // first byte has been added to `b` 4 times, its second byte 3 times, and so on (`own`). Each
+      // later word adds every one of those bytes 4 more times (`later`).
       const own = Math.imul(even, 0x40002) + Math.imul(odd, 0x30001)
       const later = Math.imul(even1 + even2 + even3 + odd1 + odd2 + odd3, 0x40004)
       b = (b + Math.imul(a, STEP_BYTES) + ((own + later) >>> 16)) | 0

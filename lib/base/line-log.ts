@@ -48,7 +48,7 @@ export class LineLog implements Log {
     this.#fixedFacts = options.isTerminal ? plainFacts(options.facts) : jsonFacts(options.facts)
   }
 
-  /** Changes the level. A suppressed line costs only a comparison. */
+  /** Changes the log level. A line below that level costs only one comparison. */
   setLevel(level: LogLevel): void {
     this.#rank = RANKS[level]
   }

@@ -17,12 +17,15 @@ type MetricName = keyof typeof METRIC_KINDS
 export const KEYS_PER_SET_MAX = 1000
 /**
  * Keys longer than this are counted under `OVERFLOW_KEY`. Otherwise a key could be as long as a
- * request, and `mntr` would print it in many lines.
+ * request, and `mntr` would repeat that key on many lines.
  */
 export const KEY_LENGTH_MAX = 256
 export const OVERFLOW_KEY = '_other'
 
-/** Returns the key under which `name` is counted in a set that already has the keys `known`. */
+/**
+ * Returns the key under which to count `name`: the name itself, or `OVERFLOW_KEY` if the name is
+ * too long or the set is full. `known` holds the set's existing keys.
+ */
 export function keyBeside(known: ReadonlyMap<string, unknown>, name: string): string {
   if (known.has(name)) return name
   const hasSpace = known.size < KEYS_PER_SET_MAX && name.length <= KEY_LENGTH_MAX
@@ -185,7 +188,7 @@ export class Summary {
   }
 }
 
-/** The distribution of a summary at one moment. */
+/** A copy of a `Summary`'s histogram, taken at one moment. */
 export type SummaryMark = Float64Array
 
 function quantileOf(

@@ -42,7 +42,10 @@ export interface Timers {
   nextRound?(callback: () => void): void
 }
 
-/** The event loop, as seen by the queue that shares its time among clients. */
+/**
+ * The parts of the event loop that `FairQueue` needs in order to divide the loop's time among
+ * clients.
+ */
 export interface EventLoop
   extends Pick<Clock, 'monotonicMs'>,
     Required<Pick<Timers, 'soon' | 'nextRound'>> {
@@ -52,8 +55,8 @@ export interface EventLoop
    */
   cpuMs(): number
   /**
-   * A counter that increases in each round of the event loop in which any port accepts a
-   * connection. After such a round, more connections may be waiting.
+   * Returns a counter that increases whenever a port accepts a connection. If it has changed during
+   * a round of the event loop, more connections may be waiting to be accepted.
    */
   acceptedCount(): number
 }
@@ -89,8 +92,8 @@ export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error'
 export type LogValue = string | number | boolean | bigint | null | undefined | readonly LogValue[]
 
 /**
- * A log line has a constant event name, and its variables as keys and values. A key means the same
- * in every line, so that logs can be searched by it.
+ * A structured logger. Each line has a constant event name, and all values that vary go into
+ * `facts`. A key has the same meaning in every line, so that you can search the logs by key.
  */
 export interface Log {
   trace(event: string, facts?: Readonly<Record<string, LogValue>>): void

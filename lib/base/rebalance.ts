@@ -1,8 +1,8 @@
 /**
- * Plans how clients are spread evenly over members, for `zk`, the operator and the dashboard. A
- * member can't send a client to a particular other member. It can only close the connection, and
- * the client may then return to the same member. So connections are closed in small rounds, and the
- * clients are counted again after each round.
+ * Plans how to spread clients evenly over the members. `zk`, the operator and the dashboard all use
+ * this planner. A member can't send a client to a particular other member. It can only close the
+ * connection, and the client may then return to the same member. So connections are closed in
+ * rounds, a few at a time, and the clients are counted again after each round.
  */
 
 export interface MemberClients {
@@ -21,15 +21,15 @@ export interface ShedRequest {
    */
   readonly exemptsOwners?: boolean
   /**
-   * If true, a connection that was chosen for closing is eventually closed even if it always has a
-   * pending request.
+   * A connection is normally closed only when it has no pending request. If this is true, a
+   * connection that stays busy is closed anyway after a while.
    */
   readonly closesBusy?: boolean
   /** The member fails its readiness probe for this many seconds, but keeps serving. */
   readonly unreadySeconds?: number
 }
 
-/** The request as the AdminServer takes it. */
+/** Converts the request to the fields that the AdminServer expects. */
 export function shedBody(request: ShedRequest): Readonly<Record<string, unknown>> {
   const { percentage, exemptsOwners, unreadySeconds } = request
   return { percentage, exempt_ephemeral_owners: exemptsOwners, unready_seconds: unreadySeconds }
@@ -57,8 +57,8 @@ export interface RebalanceProgress {
   /** The members that should gain clients. */
   readonly receivers?: readonly number[]
   /**
-   * How many clients the `receivers` lacked to reach the mean at the last progress check. The next
-   * check compares with this number to see whether any clients have moved.
+   * How many more clients the `receivers` needed to reach the mean when the planner last checked
+   * its progress. At the next check, a smaller number shows that clients have moved.
    */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
@@ -78,8 +78,8 @@ export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
 export const EXEMPT_TEXT = 'Sessions that own ephemeral znodes are exempt, and are not counted.'
 
 /**
- * The planner's decision for one round. If it has no `sheds`, the caller only waits and counts
- * again.
+ * The planner's decision for one round: either the final outcome, or the connections to close. If
+ * `sheds` is empty, the caller only waits and counts the clients again.
  */
 export type RebalanceDecision =
   | { readonly outcome: Outcome }
@@ -99,22 +99,24 @@ const TOLERATED = 1.2
  */
 const AIMED = 1.12
 /**
- * The same two factors for a member with too few clients: the lowest tolerated multiple of the
- * mean, and the multiple that a round aims at.
+ * The counterparts of TOLERATED and AIMED for a member with too few clients. TOLERATED_LOW is the
+ * lowest acceptable multiple of the mean. AIMED_LOW is the multiple that a round tries to reach.
  */
 const TOLERATED_LOW = 0.75
 const AIMED_LOW = 0.8
 /**
- * The planner checks whether clients can move at all, once it has closed so many connections that
- * this many clients should have arrived at the emptier members. If none has arrived, it gives up.
+ * The planner tests whether clients can move at all. From the number of connections that it has
+ * closed, it estimates how many clients should have arrived at the emptier members. When that
+ * estimate reaches this number, the planner counts the real arrivals. It gives up if there are
+ * hardly any.
  */
 const CHECK_ARRIVALS = 8
-/** Limits for one member in one round. */
+/** The most connections that one member closes in one round, as a percentage and as a number. */
 const ROUND_PERCENTAGE_MAX = 20
 export const ROUND_CONNECTIONS_MAX = 500
 const ROUNDS_MAX = 40
 const WAITS_MAX = 4
-/** The share of all clients that may disconnect on their own between two counts. */
+/** The fraction of all clients that may disconnect for reasons of their own between two rounds. */
 const TURNOVER = 0.02
 /** If two members differ by fewer connections than this, the imbalance isn't worth a warning. */
 const NOTABLE_CONNECTIONS = 25
@@ -125,7 +127,7 @@ export interface Spread {
   /** A member with more connections than this must shed some. */
   readonly limit: number
   /**
-   * If any member has fewer connections than this, all members above the mean close some of theirs,
+   * If any member has fewer connections than this, the members above the mean close some of theirs,
    * so that clients move to that member.
    */
   readonly floor: number
@@ -167,14 +169,16 @@ export function planRound(
   const lack = (group: readonly MemberClients[]): number =>
     Math.max(0, Math.round(group.length * mean - sumOf(group)))
   const watched = members.filter(({ id }) => receivers.includes(id))
-  // A client that chooses among N members at random reaches a given one with probability 1/N.
+  // Estimate how many of the disconnected clients have reconnected to the `watched` members. Each
+  // client is assumed to choose one of the members at random.
   const expected = (shedSinceCheck * watched.length) / members.length
   const isCheckDue = expected >= CHECK_ARRIVALS
   const needed = Math.floor(Math.min(expected / 5, Math.max(1, checkedSurplus / 5)))
   if (isCheckDue && checkedSurplus - lack(watched) < needed) return { outcome: 'NoEffect' }
   const bound = members.some(each => each.connections < floor) ? floor : mean
   const emptier = members.filter(each => each.connections < bound)
-  // Keep the first round just large enough to show whether clients can move at all.
+  // Limit the first round to a trial, which closes just enough connections to show whether clients
+  // can move at all.
   const trial = Math.max((CHECK_ARRIVALS * members.length) / emptier.length, total * TURNOVER)
   const wanted = [...closes.values()].reduce((sum, count) => sum + count)
   const scale = rounds === 0 ? Math.min(1, trial / wanted) : 1
@@ -191,13 +195,17 @@ export function planRound(
   return { sheds, progress: { rounds: rounds + 1, total, shed, waits: 0, ...check } }
 }
 
-/** How many connections to close on each member, to relieve the fullest and fill the emptiest. */
+/**
+ * Returns how many connections each member should close, so that the fullest members lose clients
+ * and the emptiest members gain some.
+ */
 function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClients, number> {
   const { mean, limit, floor } = spreadOf(members)
   const least = Math.min(...members.map(each => each.connections))
   const donors = members.filter(each => each.connections > mean)
-  // Take into account the connections that the fullest members close anyway. Those may already
-  // bring enough clients to the emptiest members.
+  // The overloaded members close connections anyway, and some of those clients will move to the
+  // emptiest member. So `toFill` counts only the additional connections that must be closed to give
+  // the emptiest member enough clients.
   const fullest = donors.filter(each => each.connections > limit)
   const excess = sumOf(fullest) - fullest.length * Math.ceil(mean * AIMED)
   const toFill = least < floor ? (mean * AIMED_LOW - least) * members.length - excess : 0

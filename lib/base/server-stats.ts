@@ -21,8 +21,8 @@ export class SizeStats {
 }
 
 /**
- * Counters of a member's clients, for srvr, stat and the gauges with the same names. Hot code
- * updates the fields directly.
+ * A member's statistics about its clients. They are reported by `srvr` and `stat`, and by gauges
+ * that are named after the statistics. Code on hot paths updates the fields directly.
  */
 export class ServerStats {
   packetsReceived = 0

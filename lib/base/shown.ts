@@ -9,12 +9,15 @@ const LINE = /[\t\n]/g
 
 const NAMES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r' }
 
-/** Escapes a value, which may have several lines. */
+/** Escapes text for display. Tabs and newlines are kept, so the text may have several lines. */
 export function shownText(text: string): string {
   return text.replaceAll(/\r\n/g, '\n').replace(ACTIVE, codeOf)
 }
 
-/** Escapes a name, which must stay on one line. */
+/**
+ * Escapes a name for display. Tabs and newlines are escaped too, so that the name stays on one
+ * line.
+ */
 export function shownName(name: string): string {
   return name.replace(ACTIVE, codeOf).replace(LINE, codeOf)
 }

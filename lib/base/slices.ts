@@ -1,13 +1,17 @@
-/** Creates long texts in slices, so that other work continues in between. */
+/** Generates long texts a slice at a time, so that other work can run between the slices. */
 import type { Clock, Timers } from './ports.ts'
 
-/** The time and the number of characters that one round of work may use, for all texts together. */
+/**
+ * Texts are generated in short rounds of work, with a pause after each round. These constants limit
+ * how long one round may take, and how many characters it may produce. All texts that are being
+ * generated share these limits.
+ */
 export const ROUND_MS = 4
 export const ROUND_LENGTH: number = 256 << 10
 const PIECES_PER_CLOCK_READ = 8
 /**
- * The pause between two rounds. We use a timer, because a `Timers.soon` callback could run in the
- * same round of the event loop.
+ * The pause between two rounds of work. We use a timer, because a `Timers.soon` callback could run
+ * in the same iteration of the event loop.
  */
 const PAUSE_MS = 1
 
@@ -27,7 +31,7 @@ export class Slices {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #timers: Pick<Timers, 'after'>
   readonly #waiting: (() => boolean)[] = []
-  /** Start of the present round; undefined between two rounds. */
+  /** When the current round of work began. Undefined between two rounds. */
   #beganMs: number | undefined = undefined
   #length = 0
 
@@ -37,15 +41,19 @@ export class Slices {
   }
 
   /**
-   * Calls `step` at once if this round has time left, then once per round as long as it returns
-   * true. `step` gets its text from `take`, and must catch its own errors.
+   * Calls `step` repeatedly until it returns false. The calls happen at once as long as the current
+   * round of work is within its limits. The remaining calls wait for later rounds. `step` should
+   * call `take` to get the next slice of its text, and must catch its own errors.
    */
   run(step: () => boolean): void {
     this.#waiting.push(step)
     this.#work()
   }
 
-  /** Takes as many pieces of a text as the rest of this round allows. */
+  /**
+   * Joins the next pieces of a text into one slice. Stops at the end of the text, or when the
+   * current round of work has reached `ROUND_MS` or `ROUND_LENGTH`.
+   */
   take(pieces: Iterator<string>): Slice {
     let text = ''
     for (let i = 0; this.#length < ROUND_LENGTH; i++) {
@@ -87,7 +95,10 @@ export class Slices {
 /** `sorted` yields after it has sorted or merged this many items. */
 const STEP = 256
 
-/** Sorts like `sort`, in steps, for lists that clients can make long. Call it with `yield*`. */
+/**
+ * Returns a sorted copy of `items`, and yields regularly so that other work can run. Use it for
+ * lists that clients can make very long, and call it with `yield*`.
+ */
 export function* sorted<T>(
   items: readonly T[],
   compare: (a: T, b: T) => number,

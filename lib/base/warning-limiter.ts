@@ -2,8 +2,8 @@ import type { Clock, Log, LogValue } from './ports.ts'
 
 const PERIOD_MS = 60_000
 /**
- * The most distinct warnings that are logged in one period. Without a limit, an attacker could
- * cause any number of them.
+ * The maximum number of different warnings that are logged in one period. Without a limit, an
+ * attacker could cause any number of them.
  */
 const WARNINGS_MAX = 100
 
@@ -23,8 +23,8 @@ export class WarningLimiter {
   }
 
   /**
-   * Logs a warning unless it is a repeat. Warnings with the same `cause` count as equal, even if
-   * their other facts differ.
+   * Logs a warning unless it is a repeat. If `cause` is given, warnings with the same event and
+   * cause count as repeats, even if their `facts` differ.
    */
   warn(event: string, facts: Readonly<Record<string, LogValue>>, cause?: string): void {
     const nowMs = this.#clock.monotonicMs()

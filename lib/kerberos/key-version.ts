@@ -1,8 +1,9 @@
 /**
  * Keytabs from Active Directory often hold the right key, but under a different version number than
- * the one in the tickets. In that case Java uses the principal's newest key. MIT's library does the
- * same only if the ticket names version 0, so we set the version to 0. This weakens no check,
- * because the number is only a hint outside the encrypted part of the ticket.
+ * the one in the tickets. In that case Java uses the principal's newest key. MIT's Kerberos library
+ * does the same only if the ticket names version 0, so we change the version in the ticket to 0.
+ * That is safe, because the version is only a hint for finding the key, and lies outside the
+ * encrypted part of the ticket.
  */
 
 /**

@@ -88,8 +88,8 @@ export class GssapiServer extends GssapiSide {
   }
 
   /**
-   * Checks the client's choice of a security layer. The name that follows the choice is unverified,
-   * so it is ignored.
+   * Checks which security layer the client has chosen. The token may also contain a user name,
+   * which is ignored because nothing has verified it.
    */
   #finish(token: Uint8Array): SaslAnswer {
     const choice = this.context.unwrap(token)
@@ -109,7 +109,7 @@ export interface Opening {
   readonly token: Uint8Array
   /**
    * Call this if the server has refused the ticket, perhaps because the server has a new key.
-   * Returns whether there is a newer ticket, or one is being fetched.
+   * Returns true if a newer ticket is available or is being fetched.
    */
   readonly refused: () => boolean
 }
@@ -128,8 +128,8 @@ export class GssapiClient extends GssapiSide {
   }
 
   /**
-   * Chooses the security layer, and adds the client's own principal. Apache's members require the
-   * principal when another member logs in.
+   * Answers the server's offer of security layers by choosing no layer. The answer includes the
+   * client's principal, because Apache's members require it when another member logs in.
    */
   #choose(token: Uint8Array): SaslAnswer {
     const offer = this.context.unwrap(token)

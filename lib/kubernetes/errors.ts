@@ -36,7 +36,10 @@ export function hasReason(
   return error instanceof KubeError && reasons.includes(error.reason)
 }
 
-/** The result of a call; undefined if it fails for this reason. */
+/**
+ * Returns the result of `call`, or undefined if the call fails with `reason`. Other errors are
+ * rethrown.
+ */
 export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Promise<T | undefined> {
   try {
     return await call

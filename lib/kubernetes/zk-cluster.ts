@@ -5,11 +5,15 @@ export const VERSION = 'v1alpha1'
 export const API_VERSION: string = `${GROUP}/${VERSION}`
 
 export const VOTERS_MAX = 9
-/** Voter N of the StatefulSet has the id N + 1, unless its cluster began with a migration. */
+/**
+ * The voter pod with the ordinal N has the server id N + 1, unless its cluster was created by a
+ * migration.
+ */
 export const VOTER_ID_OFFSET = 1
 /**
- * A migration gives the new voters consecutive ids that start at one of these numbers. It uses the
- * first such block of ids that contains no id of an old member.
+ * A migration gives the new voters a range of consecutive ids. These numbers are the possible
+ * starts of that range. The migration picks the first range that doesn't contain the id of an old
+ * member.
  */
 export const MIGRATION_FIRST_IDS: readonly number[] = [11, VOTER_ID_OFFSET, 241]
 

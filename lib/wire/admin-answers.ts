@@ -1,6 +1,6 @@
 /**
- * Reads the answers of an AdminServer, zkcluster's or Apache's. Any field may be absent, because
- * Apache, earlier releases and members that don't serve all report fewer fields.
+ * Parses the answers of a zkcluster or Apache AdminServer. Any field may be absent. Some fields
+ * aren't reported by Apache, by earlier zkcluster releases, or by a member that isn't serving.
  */
 
 import type {
@@ -33,7 +33,10 @@ export function monitorMode(monitor: Answer): Mode | undefined {
   return parseMode(monitor['server_state'])
 }
 
-/** The 99th percentile of a metric. Its name depends on the metrics provider. */
+/**
+ * Returns the 99th percentile of a metric. The key under which it is reported depends on the
+ * metrics provider.
+ */
 export function monitorP99(monitor: Answer, name: string): number | undefined {
   return asNumber(monitor[`${name}{quantile="0.99"}`]) ?? asNumber(monitor[`p99_${name}`])
 }
@@ -46,7 +49,7 @@ export interface ZabState {
   readonly isVoting: boolean
   readonly lastZxid: string | undefined
   readonly epoch: number | undefined
-  /** Why the member stays out of the ensemble. */
+  /** The reason why the member isn't joining the ensemble. */
   readonly refusal: string | undefined
   /**
    * Set if `zk recover` has chosen this member's data, and the member is still waiting for a
@@ -55,7 +58,7 @@ export interface ZabState {
   readonly decision: string | undefined
   /** Describes a second ensemble that the member has detected. */
   readonly split: string | undefined
-  /** The folders with data that the member has set aside. */
+  /** The folders in which the member has saved copies of its earlier data. */
   readonly setAside: readonly string[]
   readonly diskProblem: string | undefined
   readonly memoryProblem: string | undefined

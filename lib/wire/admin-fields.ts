@@ -25,7 +25,10 @@ export type AddressFields = Readonly<
   Record<string, boolean | string | null | readonly (string | number)[]>
 >
 
-/** What zkcluster adds to `zabstate` while a problem lasts. */
+/**
+ * The extra fields that zkcluster includes in the `zabstate` response while the member has a
+ * problem.
+ */
 export type ProblemFields = {
   split?: string
   decision?: string
@@ -34,7 +37,7 @@ export type ProblemFields = {
   memory_trouble?: string
 }
 
-/** The fields of `disks`. */
+/** The fields in the answer to the AdminServer's command `disks`. */
 export type DisksFields = {
   readonly myid: PeerId
   readonly is_serving: boolean
@@ -60,7 +63,7 @@ export type DiskFields = {
   readonly report: string
 }
 
-/** An entry of `observers`, without its traffic counters. */
+/** An entry in the answer to the command `observers`, without the entry's traffic counters. */
 export type ObserverFields = {
   readonly sid: PeerId
   readonly remote_socket_address: string

@@ -32,16 +32,16 @@ export interface ArchiverStatus {
   readonly nextCopyTime?: string | undefined
   readonly lastVerificationTime?: string | undefined
   /**
-   * If there is a gap in the backups just before this timeline, this is when the gap begins. No
-   * state within the gap can be restored.
+   * The start of a gap in the backups, if there is one just before the current timeline. No state
+   * within the gap can be restored.
    */
   readonly gapFrom?: string | undefined
   readonly gapUntil?: string | undefined
   /** The compressed size of the transactions that are in memory and not yet in the store. */
   readonly waitingBytes: number
   /**
-   * The requested copies, by the name of the request. A value is null until that copy has been
-   * verified.
+   * The full copies that were requested, keyed by the name of the request. A value is null until
+   * that copy has been verified.
    */
   readonly requests: Readonly<Record<string, CopyStatus | null>>
 }

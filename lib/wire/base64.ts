@@ -1,4 +1,7 @@
-/** Base64 for pure code, which has neither `Buffer` nor `atob`. */
+/**
+ * Base64 for code that is compiled without platform types, and so can use neither `Buffer` nor
+ * `atob`.
+ */
 import { decodeUtf8 } from './utf8.ts'
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'

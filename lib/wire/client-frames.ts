@@ -86,7 +86,7 @@ export class RequestFrames {
 }
 
 export interface AnswerHandler {
-  /** Receives the answer to the ConnectRequest, and its length. */
+  /** Receives the answer to the ConnectRequest. `bytes` is the length of that answer. */
   greeted(answer: ConnectResponse, bytes: number): void
   /**
    * Receives a reply, or an event if the xid is `Xid.notification`. The reader is positioned after

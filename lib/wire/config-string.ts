@@ -284,8 +284,8 @@ export function parseVersion(value: string): bigint {
 }
 
 /**
- * The configuration that a draft describes. Throws ConfigStringError when it has observers but no
- * voter, or when groups and participants do not match.
+ * Builds a configuration from the parsed lines in `draft`. Throws ConfigStringError if there are
+ * observers but no voter, or if the groups don't match the participants.
  */
 export function completeMembership(draft: MembershipDraft): Membership {
   const members = [...draft.members.values()].sort((a, b) => a.id - b.id)
@@ -466,8 +466,8 @@ export function votersOf(membership: Membership): readonly Member[] {
 }
 
 /**
- * Returns a host and port that both members claim, or undefined if there is none. Wildcard and
- * loopback hosts never clash, because for each member they mean its own machine.
+ * Returns a message that names a host and port that both members use, or undefined if there is
+ * none. Wildcard and loopback hosts never clash, because they refer to each member's own machine.
  */
 export function addressClash(a: Member, b: Member): string | undefined {
   const taken = new Set(endpointsOf(a))

@@ -1,6 +1,7 @@
 /**
- * The pings by which zkcluster members measure their links, on the election connections (quorum.md
- * "Delay frames"). Every ping and every answer also carries what its sender has measured.
+ * Delay frames are the pings with which zkcluster members measure the delays between them
+ * (quorum.md "Delay frames"). They are sent on the election connections. Every ping and every
+ * answer also carries its sender's measurements.
  */
 import type { PeerId } from './ids.ts'
 import { JuteError, Reader } from './reader.ts'
@@ -17,11 +18,14 @@ export interface LinkReport {
   readonly to: PeerId
   /** The shortest round trip of the last minute. It shows how far apart the two members are. */
   readonly leastMs: number
-  /** The mean round trip. It includes retransmissions, and the time that both processes wait. */
+  /** The mean round-trip time. It includes retransmissions, and delays inside the two processes. */
   readonly meanMs: number
-  /** The other member has been silent for so long that it may be down. */
+  /** True if the other member has been silent for so long that it may be down. */
   readonly isSilent: boolean
-  /** The other member's quorum port has repeatedly accepted no connection from this one. */
+  /**
+   * True if the measuring member has repeatedly failed to connect to the other member's quorum
+   * port.
+   */
   readonly isPortClosed: boolean
 }
 
@@ -30,7 +34,10 @@ export interface DelayReport {
   readonly cpuMs: number
   /** The mean time that the sender takes to write to its transaction log. */
   readonly diskMs: number
-  /** Whether the sender follows a leader, and accepts test connections on its quorum port. */
+  /**
+   * True if the sender is a voter that follows a leader. Other members may then connect to its
+   * quorum port to test whether that port is reachable.
+   */
   readonly answersChecks: boolean
   /** Whether the sender has recently handed over the leadership because it was slow. */
   readonly hasYielded: boolean

@@ -8,7 +8,8 @@ import { decodeUtf8, hasReplacement, plainUtf8Bytes } from './utf8.ts'
  */
 export function digestId(hash: Hash, algorithm: DigestAlgorithm, credentials: Uint8Array): string {
   const text = decodeUtf8(credentials, 0, credentials.length)
-  // Apache hashes the decoded text, in which malformed bytes have been replaced.
+  // Apache decodes the credentials as UTF-8 before hashing them, which replaces any malformed
+  // bytes. Do the same.
   const bytes = hasReplacement(text) ? plainUtf8Bytes(text) : credentials
   return `${beforeColon(text)}:${encodeBase64(hash.digest(algorithm, bytes))}`
 }

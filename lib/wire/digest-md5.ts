@@ -71,7 +71,8 @@ export class DigestMd5Server implements SaslSide {
     if (state === 'over') return failed('the exchange is over')
     this.#state = 'over'
     if (state === 'challenged') return this.#verify(token)
-    // The content of the first token does not matter.
+    // Reply to the client's first token with the challenge. The content of that token doesn't
+    // matter.
     this.#state = 'challenged'
     // Clients expect the directives in this order, and without a `qop` directive.
     const { realm } = this.#service
@@ -109,7 +110,10 @@ export class DigestMd5Server implements SaslSide {
     return { outcome: 'done', token: ownProof, user }
   }
 
-  /** The first directive that does not match the challenge; user and password are checked later. */
+  /**
+   * Returns the name of the first directive that doesn't match the challenge. The user and the
+   * password are checked later.
+   */
   #findWrong(directives: ReadonlyMap<string, string>): string | undefined {
     const { protocol, realm } = this.#service
     const fits: readonly (readonly [string, (value: string | undefined) => boolean])[] = [
@@ -201,8 +205,8 @@ function failed(reason: string): SaslAnswer {
 }
 
 /**
- * The inputs of a proof. User and password are ordinary text, and everything else is binary text as
- * it was sent.
+ * The inputs of `proofOf`. `user` and `password` are ordinary text. The other fields hold the bytes
+ * that were sent, with one character per byte.
  */
 interface Exchange {
   readonly user: string
@@ -214,7 +218,10 @@ interface Exchange {
   readonly uri: string
 }
 
-/** 32 hexadecimal digits that prove knowledge of the password; `method` is '' for a server. */
+/**
+ * Returns the 32 hexadecimal digits with which one side proves that it knows the password. `method`
+ * is '' for the server's proof.
+ */
 function proofOf(hash: Hash, exchange: Exchange, method: 'AUTHENTICATE' | ''): string {
   const md5 = (...parts: readonly string[]): string =>
     binaryOf(hash.digest('MD5', bytesOf(parts.join(':'))))
@@ -258,7 +265,10 @@ function isSameSecret(a: string, b: string): boolean {
   return difference === 0
 }
 
-/** Encodes a user or password for hashing. ISO 8859-1 is used if it has all the characters. */
+/**
+ * Encodes a user name or password for hashing. It uses ISO 8859-1 if all characters fit into that
+ * encoding, and UTF-8 otherwise.
+ */
 function narrowText(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: the first 256 characters
   return /^[\0-\xff]*$/.test(text) ? text : utf8Text(text)

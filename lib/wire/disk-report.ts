@@ -4,21 +4,20 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * A term describes the transactions that a history has in one epoch. Two unrelated ensembles may
- * use the same epoch number, so a term also identifies the epoch's first transaction, by which they
- * can be told apart.
+ * Describes the transactions that a history has in one epoch. Two unrelated ensembles may use the
+ * same epoch number. To tell them apart, a term also identifies the epoch's first transaction.
  */
 export interface Term {
   /**
-   * The newest transaction of the term's epoch. If the zxid's counter is 0, the epoch has no
+   * The zxid of the newest transaction in this epoch. A counter of 0 means that the epoch has no
    * transactions.
    */
   readonly last: Zxid
   /** The time of the epoch's first transaction, or 0 if the member never saw that transaction. */
   readonly timeMs: number
   /**
-   * The Adler-32 of the log entry of the epoch's first transaction, or 0. Only versions before
-   * 0.3.0 compare it.
+   * The Adler-32 checksum of the epoch's first log entry, or 0. Only versions before 0.3.0 use this
+   * field when they compare histories.
    */
   readonly checksum: number
   /**
@@ -31,44 +30,44 @@ export interface Term {
 /** An administrator's decision, made with `zk recover`, that one history is the right one. */
 export interface Recovery {
   /**
-   * The epoch with which the chosen member continued. It is higher than the epoch of every earlier
-   * recovery.
+   * The epoch with which the ensemble continued after the recovery. It is higher than the epoch of
+   * every earlier recovery that was known at the time.
    */
   readonly epoch: number
   readonly timeMs: number
   /** The ensemble ids of the histories that the recovery replaces. */
   readonly replaced: readonly bigint[]
   /**
-   * The voters and observers that apply instead of those in zoo.cfg. Both lists are empty if
-   * reconfig is enabled.
+   * The ids of the voters and of the observers after the recovery. These roles override those in
+   * zoo.cfg. Both lists are empty if reconfig is enabled.
    */
   readonly voters: readonly PeerId[]
   readonly observers: readonly PeerId[]
-  /** Absent in a recovery that version 0.2.0 recorded. */
+  /** Absent if the recovery was recorded by version 0.2.0. */
   readonly scope?: RecoveryScope
 }
 
 export interface RecoveryScope {
   /**
-   * If the chosen member was cut off from the others, this is the newest zxid on any disk that it
-   * knew of. Otherwise it is -1.
+   * The newest zxid on all the disks that a member knew of when `zk recover` ran on it. It is -1
+   * unless that member was cut off from the others at the time.
    */
   readonly cutOffAt: Zxid
   /**
-   * After a recovery, transactions close the sessions that existed before it. This is the number of
-   * those transactions, or 0 if the sessions stay open.
+   * After the recovery, the leader closes the sessions that existed before it. This is the number
+   * of transactions for that, or 0 if those sessions stay open.
    */
   readonly closings: number
   /**
-   * How many entries at the start of `replaced` are ensemble ids that the chosen member learned
-   * about itself. The remaining entries were carried over from earlier recoveries.
+   * The first `heard` ids in `replaced` come from disks that the recovered member knew of when `zk
+   * recover` ran. The remaining ids were carried over from earlier recoveries.
    */
   readonly heard?: number
 }
 
-/** The epochs and the last recovery that a history has gone through. */
+/** The recent epochs of a transaction history, and its last recovery. */
 export interface Lineage {
-  /** The newest terms, oldest first, without a gap. */
+  /** One `Term` for each of the most recent epochs, oldest first. The list has no gaps. */
   readonly terms: readonly Term[]
   /** The newest recovery in this history. */
   readonly recovery: Recovery | undefined
@@ -115,8 +114,8 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   })
   writer.boolean(recovery !== undefined)
   if (recovery !== undefined) writeRecovery(writer, recovery)
-  // Append the header checksums only if there is no recovery, or if all of its optional fields were
-  // written. Otherwise a reader would mistake the checksums for those missing fields.
+  // The header checksums follow the optional fields of the recovery. If some of those fields are
+  // absent, leave the checksums out, or a reader would mistake them for the absent fields.
   const mayExtend = recovery === undefined || recovery.scope?.heard !== undefined
   const checksums = report.terms.map(({ headerChecksum = 0 }) => headerChecksum)
   if (mayExtend && checksums.some(each => each !== 0)) {

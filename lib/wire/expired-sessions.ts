@@ -16,8 +16,8 @@ export interface ExpiryRow {
 }
 
 /**
- * Merges the members' answers, newest row first. Each member knows only the sessions that it
- * expired while it led.
+ * Merges the members' answers into one list, newest row first. Each member knows only the sessions
+ * that it expired while it was the leader.
  */
 export function expiryRows(answers: readonly Answer[], filter: string): readonly ExpiryRow[] {
   const wanted = filter.trim().toLowerCase()

@@ -11,15 +11,18 @@
 const BUFFER_BYTES: number = (1 << 20) + 4
 const WORTH_BYTES: number = 32 << 10
 /**
- * The maximum number of buffers, including those in use. Clients that announce large frames and
- * never send them therefore can't tie up more memory than these buffers.
+ * The maximum number of buffers, including those in use. It limits the memory that clients can tie
+ * up by announcing large frames and never sending them.
  */
 const BUFFERS_MAX = 4
 
 const all: Uint8Array[] = []
 const unused: Uint8Array[] = []
 
-/** Returns undefined if the size doesn't suit these buffers, or if all of them are in use. */
+/**
+ * Lends out a buffer for a frame of `sizeBytes`. Returns undefined if the frame is too small to
+ * benefit, if it is too large for a buffer, or if all buffers are in use.
+ */
 export function borrowBuffer(sizeBytes: number): Uint8Array | undefined {
   if (sizeBytes < WORTH_BYTES || sizeBytes > BUFFER_BYTES) return undefined
   if (unused.length > 0 || all.length === BUFFERS_MAX) return unused.pop()
@@ -27,7 +30,7 @@ export function borrowBuffer(sizeBytes: number): Uint8Array | undefined {
   return all.at(-1)
 }
 
-/** Ignores an array that wasn't borrowed. */
+/** Gives back a buffer from `borrowBuffer`. Any other array is ignored. */
 export function returnBuffer(bytes: Uint8Array): void {
   if (all.includes(bytes)) unused.push(bytes)
 }

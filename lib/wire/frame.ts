@@ -9,9 +9,9 @@ export interface FrameHandler {
    */
   frame(bytes: Uint8Array, start: number, end: number): boolean
   /**
-   * Handles an invalid length field. `bytes` has that field and everything that arrived with it.
-   * Return false to end the connection, or true to wait for more bytes, which a four-letter word
-   * needs.
+   * Handles an invalid length field. `bytes` contains that field and everything that arrived with
+   * it. Return false to end the connection, or true to wait for more bytes. Waiting is needed for
+   * four-letter words, which look like an invalid length.
    */
   badLength(length: number, bytes: Uint8Array): boolean
 }
@@ -53,15 +53,15 @@ export class FrameCutter {
   }
 
   /**
-   * Drops the incomplete frame, because the owner reads it by other means. The next `push` must
-   * start with a new frame.
+   * Discards the buffered part of an incomplete frame. Use this if the caller reads the rest of
+   * that frame itself. The next `push` must start with a new frame.
    */
   dropWaiting(): void {
     if (!this.#isCuttingKept) this.#replaceKept(EMPTY)
     this.#keptLength = 0
   }
 
-  /** True while no frames are cut, until `resume` is called. */
+  /** True while the delivery of frames is paused. `resume` ends the pause. */
   get isPaused(): boolean {
     return this.#paused
   }
@@ -95,7 +95,7 @@ export class FrameCutter {
     return chunk.length
   }
 
-  /** Whether a frame may be complete once these bytes are added. */
+  /** Checks whether the buffered bytes and `chunk` together may contain a complete frame. */
   hasFrameWith(chunk: Uint8Array = EMPTY): boolean {
     if (this.#keptLength > 0 || chunk.length < 4) return chunk.length >= this.#lacking()
     return chunk.length >= 4 + intAt(chunk, 0)
@@ -112,7 +112,10 @@ export class FrameCutter {
     return size + 4 - this.#keptLength
   }
 
-  /** Cuts nothing until `resume`, and buffers what arrives. */
+  /**
+   * Stops delivering frames until `resume` is called. Bytes that arrive during the pause are
+   * buffered.
+   */
   pause(): void {
     this.#paused = true
   }
@@ -124,7 +127,10 @@ export class FrameCutter {
     if (this.#keptLength > 0 && !this.#over) this.#cutKept()
   }
 
-  /** Drops the buffered bytes and stops cutting frames, when the connection has ended. */
+  /**
+   * Discards the buffered bytes and stops delivering frames. Call this when the connection has
+   * ended.
+   */
   close(): void {
     this.#over = true
     this.dropWaiting()
@@ -146,7 +152,10 @@ export class FrameCutter {
     this.#keptLength -= used
   }
 
-  /** Returns the end of the handled part of bytes[start, length). */
+  /**
+   * Passes the complete frames in bytes[start, length) to the handler. Returns the offset of the
+   * first byte that wasn't handled.
+   */
   #cut(bytes: Uint8Array, start: number, length: number): number {
     let at = start
     while (!this.#paused && !this.#over && length - at >= 4) {
@@ -179,7 +188,10 @@ export class FrameCutter {
     this.#keptLength = needed
   }
 
-  /** A buffer with room for the rest of the frame that begins with `head`, if one is available. */
+  /**
+   * Returns a buffer of at least `needed` bytes for the frame that begins with `head`. It prefers a
+   * buffer from the pool that can hold the whole frame, and otherwise allocates one.
+   */
   #bufferFor(needed: number, head: Uint8Array): Uint8Array {
     const size = head.length < 4 ? -1 : intAt(head, 0)
     const claimed = size >= 0 && size <= this.#maxLength ? size + 4 : 0

@@ -39,8 +39,8 @@ export function makeZxid(epoch: number, counter: number): Zxid {
 }
 
 /**
- * A scratch buffer for splitting bigints. Shifting one would allocate another, and take ten times
- * as long.
+ * A scratch buffer for splitting a bigint into two words. Using a shift instead would allocate a
+ * new bigint, and take ten times as long.
  */
 const words = new DataView(new ArrayBuffer(8))
 
@@ -76,40 +76,42 @@ export function hex(value: bigint): string {
 }
 
 /**
- * The most by which a plausible epoch may exceed both the last known epoch and CLOCK_EPOCH_MAX.
- * Failed elections raise the epoch too, but never this many in a row.
+ * The largest jump in the epoch that `isPlausibleEpoch` accepts. The jump is measured from the last
+ * known epoch, or from CLOCK_EPOCH_MAX if that is higher. Failed elections raise the epoch too, but
+ * there are never this many of them in a row.
  */
 const EPOCH_LEAP_MAX: number = 1 << 20
 
 /**
- * The highest epoch that `unseenEpoch` derives from the clock, which it will reach in the year
- * 2060. The limit leaves half of all possible epochs for later elections.
+ * The highest epoch that `unseenEpoch` derives from the clock. The clock reaches this value in the
+ * year 2060. The limit leaves half of all possible epochs for later elections.
  */
 const CLOCK_EPOCH_MAX: number = 1 << 30
 const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
 /**
- * How far the epoch is raised when it can't be derived from the clock. This is more than the number
- * of leaders that an ensemble elects between a backup and its restore.
+ * The amount by which `unseenEpoch` raises the epoch if it can't use the clock. We assume that an
+ * ensemble elects fewer leaders than this between a backup and its restore.
  */
 const EPOCHS_UNKNOWN = 10_000
 
 /**
- * Whether it is plausible that a member is at `epoch`, given that its transactions only reach the
- * epoch `known`. A new leader continues from the highest epoch of any voter. Without this check, a
- * damaged epoch file on one voter could make the ensemble jump to the last possible epoch.
+ * Whether `epoch` is plausible for a member whose newest transaction is from the epoch `known`. A
+ * new leader continues from the highest epoch of any voter. So without this check, a damaged epoch
+ * file on one voter could make the ensemble jump to the last possible epoch.
  */
 export function isPlausibleEpoch(epoch: number, known: number): boolean {
   return epoch <= Math.max(known, CLOCK_EPOCH_MAX) + EPOCH_LEAP_MAX
 }
 
 /**
- * Returns the epoch for a restored or recovered ensemble, whose disks have reached epoch `known`.
+ * Returns the first epoch for a restored or recovered ensemble. `known` is the highest epoch on its
+ * disks.
  *
- * The epoch must be higher than any that clients have seen, because a member refuses a client that
- * has seen a later zxid than its own. But the disks don't show which epoch the lost members, or an
- * earlier restore, had reached. So we use the number of seconds since 2026, which is higher because
- * no ensemble elects a leader every second. If that number isn't above `known`, we add
- * EPOCHS_UNKNOWN to `known` instead.
+ * The new epoch must be higher than any that clients have seen, because a member refuses a client
+ * that has seen a later zxid than the member's own. But clients may have seen epochs above `known`,
+ * on members that are now lost or after an earlier restore. So we use the number of seconds since
+ * 2026 as the epoch. That number is high enough, because no ensemble elects a leader every second.
+ * If it isn't above `known`, we return `known + EPOCHS_UNKNOWN` instead.
  */
 export function unseenEpoch(known: number, wallMs: number): number {
   const seconds = Math.min(Math.floor((wallMs - CLOCK_START_MS) / 1000), CLOCK_EPOCH_MAX)
@@ -117,8 +119,8 @@ export function unseenEpoch(known: number, wallMs: number): number {
 }
 
 /**
- * Returns the time from which `unseenEpoch` derived this epoch, assuming that it used the clock.
- * Each election since then makes the result one second later.
+ * Converts an epoch that `unseenEpoch` took from the clock back into a time. The result is one
+ * second too late for each election that has raised the epoch since then.
  */
 export function epochTimeMs(epoch: number): number {
   return CLOCK_START_MS + epoch * 1000

@@ -37,7 +37,7 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
     role,
     zxid: null,
     epoch: null,
-    // A member reports its role, for example in `srvr`, only once it is synchronised.
+    // A member doesn't report one of these roles, for example in `srvr`, until it is synchronised.
     isSynced: role === 'leading' || role === 'following' || role === 'observing',
     refusal,
     connections: null,
@@ -107,7 +107,7 @@ export function liveMemberOf(
   }
 }
 
-/** Reads the counters. Returns undefined if the member doesn't serve. */
+/** Returns a member's counts of requests and flushes, or undefined if the member isn't serving. */
 export function countsOf(monitor: Answer, atMs: number): RequestCounts | undefined {
   if (roleOf(monitor) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
@@ -138,7 +138,10 @@ const ROLES: Readonly<Record<string, Role>> = {
   observer: 'observing',
 }
 
-/** Converts a mode to a role. A member that is read-only or reports no mode has no leader. */
+/**
+ * Converts the mode that a member reports to a role. A member that is read-only or reports no mode
+ * has no leader, so its role is `looking`.
+ */
 export function roleOfMode(mode: Mode | undefined): Role {
   return ROLES[mode ?? ''] ?? 'looking'
 }

@@ -33,15 +33,22 @@ export interface Member {
   readonly isSynced: boolean
   /** Why the member does not join the ensemble, or why its state is unknown. */
   readonly refusal: string | null
-  /** Folders with data that the member has set aside. Absent if there are none. */
+  /**
+   * The folders in which the member has saved copies of data before truncating or replacing it.
+   * Absent if there are none.
+   */
   readonly setAside?: readonly string[]
   /**
-   * Why a full or hung disk keeps the member from serving or writing. Absent if the disk is fine.
+   * Describes the disk problem, such as a full or hung disk, that keeps the member from serving or
+   * writing. Absent if the disk is fine.
    */
   readonly diskTrouble?: string
-  /** Set if the member serves, but has detected a second ensemble. */
+  /** Set if the member is serving, but has detected that a second ensemble is running. */
   readonly split?: string
-  /** What the member refuses for lack of memory. Absent if it has enough. */
+  /**
+   * Describes what the member is refusing because it is short of memory. Absent if it has enough
+   * memory.
+   */
   readonly memoryTrouble?: string
   /** The members and links that this member has found to be slow. Absent if there are none. */
   readonly slow?: readonly DelayFinding[]
@@ -63,8 +70,8 @@ export interface Member {
   /** The request latency. `p99` is that of reads or of writes, whichever is higher. */
   readonly latencyMs: { readonly average: number | null; readonly p99: number | null }
   /**
-   * The flush latency. `p99` may cover all the time since the member started. `recent` is the mean
-   * since the last report.
+   * How long a flush of the transaction log takes. `p99` may cover all the time since the member
+   * started. `recent` is the mean of the flushes since the member's previous sample.
    */
   readonly fsyncMs: { readonly p99: number | null; readonly recent?: number }
   readonly eventLoopMs: { readonly p99: number | null }
@@ -77,7 +84,7 @@ export interface Member {
   readonly uptimeMs: number | null
 }
 
-/** The values `zk_memory_…` of `mntr`. */
+/** The `zk_memory_…` values that `mntr` reports. */
 export interface Memory {
   readonly limitBytes: number
   readonly treeBytes: number
@@ -107,7 +114,7 @@ export interface LiveEvent {
   readonly member: number
   readonly kind: EventKind
   readonly text: string
-  /** Set if this is the last of several equal events. */
+  /** Set if this entry stands for several equal events, of which it is the latest. */
   readonly repeats?: { readonly count: number; readonly sinceMs: number }
 }
 
@@ -190,7 +197,9 @@ export interface LiveAnswer<Row> {
   readonly total: number
   readonly rows: readonly Row[]
   readonly missing?: readonly Missing[]
-  /** The number of sessions that have no row because they aren't connected at the moment. */
+  /**
+   * The number of sessions that are left out of `rows` because they aren't connected at the moment.
+   */
   readonly unconnected?: number
 }
 
@@ -202,7 +211,10 @@ export interface QueryError {
 }
 
 export type LiveMessage =
-  /** The whole state. It is sent first, and again whenever members have been removed. */
+  /**
+   * The complete state. This is the first message, and it is sent again whenever members have been
+   * removed.
+   */
   | {
       readonly type: 'state'
       readonly self: number

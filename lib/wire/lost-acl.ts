@@ -14,14 +14,17 @@ export const LOST_ACL: readonly Acl[] = [
   { perms: LOST_ENTRY.perms, id: { scheme: LOST_ENTRY.scheme, id: LOST_ENTRY.id } },
 ]
 
-/** Servers before 0.4.0 show a lost ACL as an empty list. */
+/**
+ * Checks whether an ACL is marked as lost. An empty list counts too, because servers before 0.4.0
+ * show a lost ACL that way.
+ */
 export function isLostAcl(acl: readonly Entry[]): boolean {
   return acl.every(({ scheme, id }) => scheme === LOST_ENTRY.scheme && id === LOST_ENTRY.id)
 }
 
 /**
- * Returns the ACL for a copy of a znode. An empty ACL becomes the marker for a lost one, because
- * servers refuse an empty list.
+ * Returns the ACL to use when a znode is copied. Servers refuse an empty ACL, so an empty one is
+ * replaced by `LOST_ENTRY`, which marks the ACL as lost.
  */
 export function orLostAcl(acl: readonly Entry[]): readonly Entry[] {
   return acl.length === 0 ? [LOST_ENTRY] : acl

@@ -43,8 +43,8 @@ export interface Notification {
   /** What the sender's disk holds. Apache's members and version 0.1.0 don't send it. */
   readonly disk?: DiskReport | undefined
   /**
-   * The sender's view of its contact with the leader. It is sent only together with `disk`, and
-   * only since version 0.5.0.
+   * How well the sender's leader is working, as the sender sees it. This field is sent only
+   * together with `disk`, and only since zkcluster 0.5.0.
    */
   readonly stance?: Stance | undefined
 }
@@ -54,25 +54,29 @@ export interface Notification {
  * sender is the leader, it reports on itself.
  */
 export interface Stance {
-  /** The leader has a quorum, and has synchronised the sender. */
+  /** True if the sender's leader has a quorum, and has synchronised the sender. */
   readonly isServed: boolean
-  /** The leader has been silent or stuck for a while. */
+  /**
+   * True if the sender doubts that its leader works, because the leader has been silent or stuck
+   * for a while.
+   */
   readonly doubts: boolean
-  /** The sender wants a notification in return. */
+  /** True if the sender asks the receiver to reply with a notification of its own. */
   readonly asks: boolean
   /**
-   * A bit mask of the voters that the sender won't vote for, because they have just failed to lead.
-   * Bit 0 stands for the voter with the lowest id, and there are 16 bits.
+   * A 16-bit mask of the voters that the sender won't vote for, because they have recently failed
+   * as leaders. Bit 0 stands for the voter with the lowest id.
    */
   readonly passesOver: number
 }
 
-/** The stance of a member that has no leader and nothing to ask. */
+/** The `Stance` of a member that has no leader and doesn't ask for a reply. */
 export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
 
 /**
- * The size of the stance, which follows the disk report. Earlier versions don't mistake these three
- * bytes for a part of the disk report, because each of its optional fields has at least four bytes.
+ * The size of an encoded `Stance`, which follows the `DiskReport`. A report can end with optional
+ * fields, each of at least four bytes. The stance is shorter than that, so earlier zkcluster
+ * versions don't mistake it for such a field.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const
@@ -81,8 +85,8 @@ const OLDEST_BYTES = 28
 const UNVERSIONED_BYTES = 40
 
 /**
- * Reads the content of a frame. Undefined if the frame must be skipped: it is too short, or has an
- * unknown state or a bad configuration length. Never throws.
+ * Parses the content of a frame, and never throws. Returns undefined if the frame must be skipped
+ * because it is too short, has an unknown state or has a bad configuration length.
  */
 export function readNotification(
   bytes: Uint8Array,
@@ -139,7 +143,7 @@ function isSenderState(state: number): state is SenderState {
   return state >= SenderState.looking && state <= SenderState.observing
 }
 
-/** The content of a frame in the format that `version` names. */
+/** Encodes the content of a frame, in the format given by `notification.version`. */
 export function encodeNotification(notification: Notification): Uint8Array {
   const config = utf8Bytes(notification.config ?? '')
   const writer = new Writer(UNVERSIONED_BYTES + 12 + config.length)

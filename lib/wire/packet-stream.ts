@@ -54,9 +54,9 @@ function skipField(bytes: Uint8Array, at: number, end: number, maxField: number)
 }
 
 /**
- * Cuts the stream of a quorum connection into packets. A packet may span several chunks. SNAP is
- * followed by a snapshot, which is not a packet: the caller gets those bytes with `takeRest()`, and
- * pushes back what its own parser did not need.
+ * Cuts the stream of a quorum connection into packets. A packet may span several received chunks. A
+ * SNAP packet is followed by a snapshot, which is not a packet. The caller gets the snapshot's
+ * bytes with `takeRest()`, and returns any bytes after the snapshot with `push()`.
  */
 export class PacketStream {
   readonly #maxField: number
@@ -64,7 +64,10 @@ export class PacketStream {
   #bytes: Uint8Array = NOTHING
   #start = 0
   #end = 0
-  /** The rest of the latest chunk, while `#bytes` holds a packet that spanned two chunks. */
+  /**
+   * The part of the latest chunk that hasn't been copied into `#bytes`. It is used when a packet
+   * spans two chunks, because that packet is assembled in `#bytes`.
+   */
   #following: Uint8Array = NOTHING
   /** The last identities that were read, and where they lie in `#bytes`. */
   #ids: readonly Id[] | null = null
@@ -76,7 +79,7 @@ export class PacketStream {
     this.#reader = new Reader(undefined, maxField, true)
   }
 
-  /** Bytes of an incomplete packet. */
+  /** The number of bytes that have arrived, but haven't been returned as a packet yet. */
   get pendingBytes(): number {
     return this.#end - this.#start + this.#following.length
   }
@@ -111,7 +114,8 @@ export class PacketStream {
     }
     const length = measureQuorumPacket(this.#bytes, this.#start, this.#end, this.#maxField)
     if (length < 0) {
-      // Copy the remainder, so that the chunk can be freed.
+      // The next packet is incomplete. Copy its bytes out of the received chunk, so that the chunk
+      // can be freed.
       if (this.#start > 0) this.#moveTo(this.#end - this.#start + AUTHINFO_USUAL_BYTES)
       return undefined
     }
@@ -122,7 +126,7 @@ export class PacketStream {
     return { type, zxid: reader.long() as Zxid, data: reader.buffer(), authinfo: this.#readIds() }
   }
 
-  /** Everything not yet consumed; the stream is empty afterwards. */
+  /** Returns all bytes that haven't been consumed yet, and empties the stream. */
   takeRest(): Uint8Array {
     this.#joinFollowing()
     const rest = this.#bytes.slice(this.#start, this.#end)
@@ -131,8 +135,8 @@ export class PacketStream {
   }
 
   /**
-   * Reads the identities of a packet. It reuses the previous list if they are equal, as in
-   * consecutive requests of one client.
+   * Reads the identities (`authinfo`) of a packet. If they equal the identities that were read
+   * last, the same list is returned again. This happens with consecutive requests from one client.
    */
   #readIds(): readonly Id[] | null {
     const reader = this.#reader
@@ -159,16 +163,17 @@ export class PacketStream {
   }
 
   /**
-   * Appends bytes to `#bytes`. This never overwrites a received chunk: if `#bytes` is such a chunk,
-   * it has no space after `#end`, so a new buffer is allocated.
+   * Appends bytes to `#bytes`. A received chunk is never overwritten. When `#bytes` is a received
+   * chunk, it has no space after `#end`, so this method allocates a new buffer.
    */
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {
       const pending = this.#end - this.#start
       const lacking = this.#lackingBytes()
-      // Usually the buffer is sized for the announced length of the data. The total length of the
-      // identities isn't announced, so the buffer doubles while long identities arrive.
+      // Usually the new buffer is sized from the data length in the packet's header. A packet ends
+      // with a list of client identities (`authinfo`), whose size the header doesn't give. So while
+      // a long list is arriving, we double the buffer each time it is full.
       const isAnnounced = lacking > AUTHINFO_USUAL_BYTES && more.length <= lacking
       const room = isAnnounced ? lacking : pending + more.length
       this.#moveTo(Math.min(pending + room, (pending + more.length) * GROWTH_MAX))

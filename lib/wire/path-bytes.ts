@@ -4,8 +4,8 @@ const SLASH = 0x2f
 const DOT = 0x2e
 
 /**
- * Returns the length of the parent's path, which is 0 for the root. Returns -1 if the path has no
- * '/'.
+ * Returns the length of the parent's path, or 0 if the parent is the root. Returns -1 if the path
+ * has no '/'.
  */
 export function parentLength(view: DataView, start: number, length: number): number {
   let at = length - 1

@@ -1,8 +1,8 @@
 /** Path rules, the same for clients and servers (client.md "Paths"). */
 
 /**
- * What is wrong with a path, or undefined. This is the full validation of create, setData, setACL
- * and check.
+ * Returns what is wrong with a path, or undefined if it is valid. This is the full validation,
+ * which the operations create, setData, setACL and check use.
  */
 export function pathFault(path: string): string | undefined {
   if (path.length === 0) return 'path is empty'
@@ -41,7 +41,7 @@ function isForbidden(unit: number): boolean {
   return unit <= 0xf8ff || unit >= 0xfff0
 }
 
-/** The parent of a path that contains a '/': '' stands for the root. */
+/** Returns the parent of a path, or '' if the parent is the root. The path must contain a '/'. */
 export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/'))
 }
@@ -58,7 +58,11 @@ export const SYSTEM_PATH = '/zookeeper'
 export const LIMITS_NAME = 'zookeeper_limits'
 export const STATS_NAME = 'zookeeper_stats'
 
-/** '/zookeeper/quota/a/b/zookeeper_limits' -> '/a/b'; undefined when `path` is not such a node. */
+/**
+ * Returns the path that a quota znode is about, such as '/a/b' for
+ * '/zookeeper/quota/a/b/zookeeper_limits'. Returns undefined unless `path` is a quota znode named
+ * `leaf`.
+ */
 export function quotaSubject(path: string, leaf: string): string | undefined {
   if (!path.startsWith(BELOW_QUOTA) || !path.endsWith(`/${leaf}`)) return undefined
   return path.slice(QUOTA_PATH.length, path.length - leaf.length - 1)

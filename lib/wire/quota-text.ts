@@ -9,8 +9,8 @@ export interface QuotaNumbers {
 }
 
 /**
- * `count=N,bytes=M` and, with hard limits, `=;byteHardLimit=X;countHardLimit=Y`. Undefined for any
- * other text.
+ * Parses `count=N,bytes=M`. If there are hard limits, this is followed by
+ * `=;byteHardLimit=X;countHardLimit=Y`. Returns undefined if the text is malformed.
  */
 export function parseQuota(text: string): QuotaNumbers | undefined {
   const numbers = { count: -1, bytes: -1, countHardLimit: -1, byteHardLimit: -1 }

@@ -19,14 +19,17 @@ export class JuteError extends Error {
  */
 export const DEFAULT_MAX_FIELD: number = 0xfffff * 2
 /**
- * No limit, for data that was already accepted under some limit, such as a log or a leader's
- * transactions.
+ * A size limit that allows any string or buffer. Use it for data that has already passed a limit,
+ * such as a transaction log or the transactions from a leader.
  */
 export const ANY_FIELD: number = 2 ** 31 - 1
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 
-/** The signed 32-bit word at `at`, most significant byte first, for an array without a view. */
+/**
+ * Reads the signed big-endian 32-bit integer at offset `at`. Use it for an array that has no
+ * DataView.
+ */
 export function intAt(bytes: Uint8Array, at: number): number {
   return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!
 }
@@ -56,8 +59,8 @@ export class Reader {
   /** Set by `range()`: where the bytes of the last string or buffer start. */
   rangeStart: number
   /**
-   * The buffer behind `bytes`, cached because asking the array for it takes longer than reading a
-   * field.
+   * The ArrayBuffer behind `bytes`. It is cached, because accessing `bytes.buffer` takes longer
+   * than decoding a field of a record.
    */
   #buffer: ArrayBufferLike = EMPTY.buffer
   #isWhole = false
@@ -83,9 +86,9 @@ export class Reader {
   }
 
   /**
-   * Points the reader at a record that probably shares its buffer with the previous one.
-   * `this.bytes` is set to the whole underlying buffer, so that all records in that buffer can use
-   * one DataView.
+   * Points the reader at the record in `part`. Use this if consecutive records are likely to lie in
+   * the same ArrayBuffer. `this.bytes` is set to that whole buffer, so that all its records can
+   * share one DataView.
    */
   resetToPart(part: Uint8Array): void {
     const { buffer, byteOffset } = part

@@ -2,10 +2,12 @@
 import type { PeerId } from './ids.ts'
 
 /**
+ * The kinds of problems that a `DelayFinding` can report about a member:
  * - `cpu`: the member's process pauses, or gets too little CPU.
- * - `network`: all its links lose or delay packets, while the others reach each other well.
- * - `link`: its link to `others[0]` loses or delays packets.
- * - `quorumPort`: the `others` can't connect to its quorum port.
+ * - `network`: all of the member's links lose or delay packets, while the other members reach each
+ *   other well.
+ * - `link`: the member's link to `others[0]` loses or delays packets.
+ * - `quorumPort`: the members in `others` can't connect to the member's quorum port.
  */
 export const DELAY_KINDS = ['cpu', 'network', 'link', 'quorumPort'] as const
 
@@ -31,9 +33,10 @@ export function keyOf({ kind, member, others }: DelayFinding): string {
 }
 
 /**
- * Combines the findings of several members. A finding about a slow link is dropped if the member at
- * either end has been found to be slow in general. Such link findings come from observers, which
- * see only their own links, and so can't tell that the member itself is the cause.
+ * Combines the findings of several members. A `link` finding is dropped if the member at either end
+ * has a `cpu` or `network` finding, which already explains the slow link. Observers report such
+ * redundant findings, because they see only their own links and can't tell that a member is the
+ * cause.
  */
 export function mergedFindings(reported: readonly DelayFinding[]): readonly DelayFinding[] {
   const all = [...new Map(reported.map(finding => [keyOf(finding), finding])).values()]

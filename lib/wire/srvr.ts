@@ -1,4 +1,4 @@
-/** Reads the answer to `srvr`, the four-letter word that servers answer by default. */
+/** Parses the answer to `srvr`. Servers allow this four-letter word by default. */
 
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type Mode = (typeof MODES)[number]
@@ -18,8 +18,8 @@ export function srvrField(srvr: string, name: string): string | undefined {
 }
 
 /**
- * Returns the mode in an answer to `srvr`, or undefined if the server doesn't serve or doesn't
- * allow that command.
+ * Returns the mode from an answer to `srvr`. Returns undefined if the server isn't serving
+ * requests, or doesn't allow `srvr`.
  */
 export function srvrMode(srvr: string): Mode | undefined {
   return parseMode(srvrField(srvr, 'Mode'))

@@ -1,6 +1,7 @@
 /**
- * The clients and paths with the most load (load.md "top"). Each member ranks its own in the answer
- * to `/commands/top`; `topOf` ranks those of the ensemble, for the dashboard and `zk top`.
+ * Ranks the clients and paths that cause the most load (load.md "top"). Each member returns its own
+ * ranking from `/commands/top`. `topOf` combines these into a ranking for the whole ensemble, which
+ * the dashboard and `zk top` show.
  */
 import { largest } from '../base/largest.ts'
 
@@ -11,15 +12,15 @@ import { largest } from '../base/largest.ts'
 export const FIGURES = ['requests', 'writes', 'bytes', 'watches', 'events'] as const
 export type Figure = (typeof FIGURES)[number]
 
-/** The value of each figure, per second. */
+/** The rate per second of each of the `FIGURES`. */
 export type Rates = Readonly<Record<Figure, number>>
 
 export interface ClientRates extends Rates {
   /** The client's address, which includes the port if the row belongs to a session. */
   readonly address: string
   /**
-   * The session id. It is null in a summary row, which adds up the connections from this address
-   * that have ended or were too many to list.
+   * The session id, or null in a summary row. A summary row adds up the connections from one IP
+   * address that have no row of their own, because they have ended or there were too many.
    */
   readonly session: string | null
 }
@@ -30,7 +31,7 @@ export interface PathRates extends Rates {
   readonly below: boolean
 }
 
-/** The answer of one member. */
+/** One member's answer to the `top` command. */
 export interface MemberTop {
   /** The length of the measured period. It is 0 if the member has only just begun to count. */
   readonly seconds: number
@@ -39,7 +40,7 @@ export interface MemberTop {
 }
 
 export interface Top {
-  /** False while a member has only just begun to count. */
+  /** False if any member has only just begun to measure its load, and has no rates yet. */
   readonly isMeasured: boolean
   readonly clients: readonly (ClientRates & { readonly member: number })[]
   readonly paths: readonly PathRates[]
@@ -48,11 +49,11 @@ export interface Top {
 }
 
 /**
- * A member measures the load of clients and paths only on demand. After each `top` query, it keeps
- * measuring for this long.
+ * A member measures the load per client and per path only on demand. After each `top` query, it
+ * keeps measuring for this long.
  */
 export const COUNTS_FOR_MS = 10_000
-/** A member reports this many clients for each figure. */
+/** For each of the `FIGURES`, a member reports at most this many of its busiest clients. */
 export const CLIENTS_MAX = 50
 
 type Json = Readonly<Record<string, unknown>>
@@ -90,22 +91,23 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
 }
 
 /**
- * Sibling znodes with a similar load are merged into one row if there are at least MANY_SIBLINGS.
- * If their load is light, FEW_SIBLINGS are enough.
+ * Sibling znodes with a similar load are merged into one row if there are at least `MANY_SIBLINGS`
+ * of them. If their load is light, `FEW_SIBLINGS` of them are enough.
  */
 const MANY_SIBLINGS = 8
 const FEW_SIBLINGS = 3
 const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
 /**
- * A znode isn't merged with its siblings if any of its figures is more than this many times their
- * median.
+ * A znode keeps its own row if one of its rates exceeds the median of its siblings by more than
+ * this factor.
  */
 const OUTSTANDING = 4
 
 /**
- * Merges the rows of similar siblings at and below `parent` ('' for the root). For example, each
- * new lock znode has a new name, so a row for one of them would be meaningless. We merge here too,
- * because a single member may see too few of the siblings to merge them.
+ * Merges the rows of sibling znodes that have a similar load, in the subtree `parent` ('' for the
+ * root). Such rows mean little by themselves: for example, every lock znode has a new name. Each
+ * member merges its own rows too, but a single member may see too few of the siblings to merge
+ * them.
  */
 function grouped(rows: readonly PathRates[], parent: string): readonly PathRates[] {
   const path = parent || '/'
@@ -132,8 +134,8 @@ function likeSiblings<T extends Rates>(siblings: readonly T[], isRoot: boolean):
     const median = siblings.map(each => each[figure]).sort((a, b) => a - b)[siblings.length >> 1]
     like = like.filter(each => each[figure] <= OUTSTANDING * Math.max(1, median ?? 0))
   }
-  // Merge children of the root only if there are many and their load is light, because they usually
-  // belong to different applications.
+  // The root's children usually belong to different applications. So merge them only if there are
+  // many of them and their load is light.
   if (like.length >= MANY_SIBLINGS && !isRoot) return like
   const light = like.filter(each => FIGURES.every(figure => each[figure] <= LIGHT[figure]))
   return light.length >= (isRoot ? MANY_SIBLINGS : FEW_SIBLINGS) ? light : []
@@ -150,8 +152,8 @@ function answerProblem(member: number, answer: Json | undefined): string | undef
     const isUnknown = error.startsWith('Unknown command')
     return isUnknown ? 'it is Apache ZooKeeper or an earlier release' : 'it serves no clients'
   }
-  // Check the id, because with several members on one machine, a different member may listen at
-  // that address.
+  // Check that the answer comes from the expected member. If several members run on one machine,
+  // another one may be listening on the port that was queried.
   return member === 0 || id === member
     ? undefined
     : 'another member has the port of its AdminServer'

@@ -7,9 +7,10 @@
 const REPLACEMENT = 0xfffd
 
 /**
- * TextDecoder and TextEncoder are many times faster than a loop for long text, and pure code may
- * use them because they have no side effects. We still need our own loops, because these classes
- * match Jute's encoding only for ordinary text, and because jsdom lacks them.
+ * For long text, TextDecoder and TextEncoder are many times faster than a loop. They do no I/O, so
+ * they are allowed even in code that must be free of I/O. We still need our own loops for two
+ * reasons. These classes differ from Jute in special cases such as surrogate pairs, and jsdom lacks
+ * them.
  */
 const { TextDecoder, TextEncoder } = globalThis as {
   TextDecoder?: new (
@@ -39,7 +40,8 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
       codes[i] = byte
       all |= byte
     }
-    // This is faster than concatenation, whose result V8 would have to flatten before reading it.
+    // `fromCharCode` is faster than concatenation here, because V8 would have to flatten a
+    // concatenated string before reading it.
     if (all < 0x80) return String.fromCharCode.apply(null, codes)
   }
   if (length <= 0) return ''
@@ -50,8 +52,8 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
 const PART_LENGTH = 4096
 
 /**
- * Decodes with Java's rules for malformed bytes. The text is built from a few long parts, because
- * each concatenation uses 32 bytes until V8 flattens the text.
+ * Decodes UTF-8 with Java's rules for malformed bytes. The text is built from a few long parts,
+ * because each concatenation takes 32 bytes of memory until V8 flattens the string.
  */
 function decodeAsJava(bytes: Uint8Array, start: number, end: number): string {
   let text = ''
@@ -85,7 +87,8 @@ function sequenceLength(bytes: Uint8Array, at: number, end: number): number {
     const high = i === 1 && lead === 0xf4 ? 0x8f : 0xbf
     if (next < low || next > high) return -i
   }
-  // Java replaces an encoded half of a surrogate pair with a single character.
+  // Three bytes that encode half of a surrogate pair are malformed. Java replaces all three with a
+  // single U+FFFD.
   return lead === 0xed && bytes[at + 1]! > 0x9f ? -length : length
 }
 
@@ -98,7 +101,7 @@ function codePoint(bytes: Uint8Array, at: number, length: number): number {
   return ((lead & 0x07) << 18) | (second << 12) | (third << 6) | (bytes[at + 3]! & 0x3f)
 }
 
-/** Most bytes that `text` can take in Jute's encoding. */
+/** Returns the maximum number of bytes that `text` can take in Jute's encoding. */
 export function utf8MaxLength(text: string): number {
   return text.length * 3
 }
@@ -109,8 +112,8 @@ export function utf8MaxLength(text: string): number {
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
   if (text.length > SHORT_MAX_BYTES) {
-    // Try to encode the text into one byte per UTF-16 unit. That succeeds only for ASCII, for which
-    // TextEncoder gives the same bytes as Jute.
+    // TextEncoder produces the same bytes as Jute if the text is ASCII. To test for that, give it
+    // room for only one byte per UTF-16 unit. If the whole text fits, the text is ASCII.
     const end = at + text.length
     if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
   }
@@ -154,7 +157,10 @@ export function plainUtf8Bytes(text: string): Uint8Array {
   return out.slice(0, end)
 }
 
-/** Whether a decoder had to replace something (paths with such characters are refused). */
+/**
+ * Checks whether `text` contains U+FFFD, which decoders insert for malformed bytes. Paths with that
+ * character are refused.
+ */
 export function hasReplacement(text: string): boolean {
   return text.includes(String.fromCharCode(REPLACEMENT))
 }

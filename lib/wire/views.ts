@@ -6,7 +6,10 @@
 
 export const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
 
-/** Up to this length a loop is faster than `set`, which needs an array for the range. */
+/**
+ * Up to this length, copying in a loop is faster than `Uint8Array.set`, because `set` first needs a
+ * new array object for the range.
+ */
 const LOOP_MAX_BYTES = 320
 
 export function viewOf(bytes: Uint8Array): DataView {
@@ -59,8 +62,9 @@ export function isSameRange(
     return true
   }
   let i = 0
-  // Compare eight bytes at a time, as doubles. Equal doubles have equal bytes, except for +0 and
-  // -0. So this loop stops at a zero or a NaN, and the next loop compares the rest as integers.
+  // Compare eight bytes at a time, as doubles. That is unreliable in two cases: +0 equals -0
+  // although their bytes differ, and NaN doesn't equal itself. So this loop stops at a zero or at
+  // any mismatch, and the next loop compares the remaining bytes as integers.
   for (; i + 8 <= length; i += 8) {
     const word = one.getFloat64(start + i, true)
     if (word !== other.getFloat64(otherStart + i, true) || word === 0) break

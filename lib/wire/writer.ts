@@ -130,7 +130,10 @@ export class Writer {
     return this.vector(texts, (writer, text) => writer.string(text))
   }
 
-  /** Begins a length-prefixed frame and returns its mark for `endFrame`. */
+  /**
+   * Begins a length-prefixed frame. Returns the offset of the length field, which you must pass to
+   * `endFrame`.
+   */
   beginFrame(): number {
     const mark = this.reserve(4)
     this.length = mark + 4
@@ -170,14 +173,14 @@ export class RecordWriter {
   #writer = new Writer(0)
   #start = 0
 
-  /** Where the last record begins in its writer. */
+  /** The offset of the most recent record in the buffer of the `Writer` that `begin` returned. */
   get start(): number {
     return this.#start
   }
 
   /**
-   * Begins a record and returns its writer. `end` then returns the bytes. Without a size, the
-   * record is expected to be as long as the previous one.
+   * Begins a record and returns the writer for it. Call `end` afterwards to get the record's bytes.
+   * If `sizeBytes` is omitted, the record is expected to be as long as the previous one.
    */
   begin(sizeBytes: number = Math.min(this.#writer.length - this.#start, SHARED_BYTES / 2)): Writer {
     const neededBytes = sizeBytes + SPARE_BYTES

@@ -11,9 +11,9 @@ const LINE_MAX_BYTES = 1024
 const DIGITS = '0123456789abcdef'
 
 /**
- * Builds short lines of ASCII from many small parts. It writes into a byte buffer, because with
- * strings each number and each part would be an object, and a line about a connection would take
- * several times as long.
+ * Builds short lines of ASCII from many small parts. It writes into a byte buffer, because
+ * concatenating strings would create an object for each number and each part. Building the line
+ * that describes a connection would then take several times as long.
  */
 export class AsciiLines {
   readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)

@@ -21,7 +21,8 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   })),
   command('watches', ['wchc'], (view, query) => ({
     session_id_to_watched_paths: keyed(view.watchesBySession()),
-    // This option is for the dashboard. Apache's answer doesn't include child watches.
+    // The dashboard sets `children=true` to get the child watches too. They are left out by
+    // default, because Apache's answer doesn't include them.
     ...(query.get('children') === 'true' && {
       session_id_to_watched_parents: keyed(view.childWatchesBySession()),
     }),

@@ -10,13 +10,17 @@ import type { AdminView } from './view.ts'
 export type Query = ReadonlyMap<string, string>
 
 export interface Command {
-  /** The primary name, which the answer gives as `command`. */
+  /** The command's primary name. The response reports it in the field `command`. */
   readonly name: string
   readonly aliases: readonly string[]
-  /** False for commands that are answered before there is a quorum. */
+  /**
+   * True if the command works only while the member is serving. Other commands are answered even
+   * without a quorum.
+   */
   readonly needsServer: boolean
   /**
-   * True if the command changes something, so that requests from other machines need credentials.
+   * True if the command changes something. A request for such a command needs credentials if it
+   * comes from another machine.
    */
   readonly isChange?: boolean
   /**

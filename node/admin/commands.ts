@@ -1,4 +1,7 @@
-/** The commands of the AdminServer, and how it finds and answers them by the name in the URL. */
+/**
+ * Lists the commands of the AdminServer, finds a command by the name in the URL, and formats its
+ * answer.
+ */
 
 import type { Pieces } from '../../lib/base/slices.ts'
 import { CAUSE_COMMANDS } from './cause-commands.ts'
@@ -13,8 +16,8 @@ import { SHED } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
 /**
- * The commands that need a request or response body, credentials and rate limits. The HTTP layer
- * runs them itself.
+ * The HTTP layer runs these commands itself, because they need credentials, rate limits, and a
+ * request or response body.
  */
 export const SNAPSHOT_COMMANDS: ReadonlyMap<string, 'snapshot' | 'restore'> = new Map([
   ['snapshot', 'snapshot'],

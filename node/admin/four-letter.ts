@@ -17,7 +17,10 @@ import { mntrText } from './mntr.ts'
 import type { AdminView, ConnectionView, ExpiryBucket, Groups, HostAndPort } from './view.ts'
 
 interface Word {
-  /** The answer while the member doesn't serve, or undefined to give the normal answer. */
+  /**
+   * The answer to give while the member isn't serving clients. If it is undefined, the command
+   * answers normally at all times.
+   */
   readonly whenNotServing: string | undefined
   /**
    * Returns the answer. An answer whose length depends on the number of clients, sessions or

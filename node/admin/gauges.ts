@@ -1,4 +1,7 @@
-/** Connects the gauges of lib/base/metrics.ts to the view, once, when the member is created. */
+/**
+ * Makes the gauges of lib/base/metrics.ts read their values from the member's `AdminView`. This is
+ * set up when the member is created.
+ */
 
 import type { Metrics } from '../../lib/base/metrics.ts'
 import type { AdminView, LeaderView } from './view.ts'

@@ -8,7 +8,10 @@ interface Sized<T> extends Iterable<T> {
   readonly size: number
 }
 
-/** Presents a map of sets as groups of lists, without a copy. */
+/**
+ * Wraps a map of collections as `Groups`, without copying it. Keys and values are converted as they
+ * are read.
+ */
 export function groups<A, B, K, V>(
   map: Sized<readonly [A, Sized<B>]>,
   keyOf: (key: A) => K,
@@ -23,8 +26,8 @@ export function groups<A, B, K, V>(
 }
 
 /**
- * Yields at most as many items as the collection had at the start. Otherwise items that are removed
- * and added again could make an endless answer.
+ * Yields the items, but no more than the collection had at the start. Without that limit, the
+ * iteration might never end if items keep being removed and added again.
  */
 export function* firstOf<T>(items: Sized<T>): Generator<T> {
   let left = items.size

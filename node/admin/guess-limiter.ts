@@ -1,6 +1,9 @@
 /** How many wrong passwords an address may try without a pause. */
 const GUESSES_AT_ONCE = 10
-/** The pause that is required before each guess after the first `GUESSES_AT_ONCE`. */
+/**
+ * Once an address has used up its `GUESSES_AT_ONCE`, it must wait this long before each further
+ * guess.
+ */
 const GUESS_INTERVAL_MS = 1000
 /**
  * The most addresses that are tracked. Beyond that, the one that has been quiet the longest is
@@ -9,7 +12,7 @@ const GUESS_INTERVAL_MS = 1000
 const ADDRESSES_MAX = 10_000
 
 interface Guesses {
-  /** The time at which the wrong passwords of this address no longer count against it. */
+  /** The time at which this address has its full allowance of `GUESSES_AT_ONCE` again. */
   readonly forgottenAtMs: number
   readonly last: string
 }

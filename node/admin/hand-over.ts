@@ -7,8 +7,8 @@ type Leadership = Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
 
 /**
  * Returns the voters that could take over from this leader. They are synchronised with it, and
- * haven't joined this epoch as observers. Without such a voter, an election would choose this
- * member again.
+ * haven't joined this epoch as observers. If there is no such voter, a hand-over is pointless,
+ * because an election would choose this member again.
  */
 export function successorsOf({ learners, committedConfig }: Leadership): readonly PeerId[] {
   const voters = new Set(votersOf(committedConfig).map(({ id }) => id))

@@ -54,7 +54,7 @@ export function* printJson(value: JsonValue, indent: string = ''): Pieces {
 function* printItems(items: Iterable<JsonValue>, indent: string): Pieces {
   let before = '[ '
   for (const item of items) {
-    // One piece per item, because there may be a million of them.
+    // Yield each item separately, because there may be a million items.
     if (isLeaf(item)) yield before + printLeaf(item)
     else {
       yield before

@@ -1,4 +1,6 @@
-/** AdminServer commands for `zk top` and `zk doctor`, which Apache does not have. */
+/**
+ * The AdminServer commands that `zk top` and `zk doctor` use. Apache doesn't have these commands.
+ */
 
 import { type Command, command } from './command.ts'
 import type { JsonObject } from './json.ts'

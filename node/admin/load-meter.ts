@@ -23,17 +23,17 @@ export interface CpuTimes {
 }
 
 /**
- * Timing each request would slow it down, so the CPU time of writes is estimated from their number:
- * a write is assumed to cost as much as this many reads. `WRITE_CPU_MAX_MS` limits the estimate, so
- * that a few writes aren't blamed for the cost of very large reads.
+ * A write is assumed to cost as much CPU time as this many reads. The cost is estimated because
+ * timing each request would slow it down. A write counts as at most `WRITE_CPU_MAX_MS`, so that a
+ * few writes aren't blamed for the cost of very large reads.
  */
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
 /**
- * The reported CPU pressure is the peak over this many samples. That period is longer than the
- * window of the latency percentiles, so that pressure which caused a high percentile is still
- * visible.
+ * The reported CPU pressure is the peak over this many samples. They cover a longer period than the
+ * latency percentiles do. So as long as a latency percentile is high, any CPU pressure that caused
+ * it is still reported.
  */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 

@@ -59,12 +59,12 @@ import type {
   WatchSummary,
 } from './view.ts'
 
-/** Facts that only the process knows. */
+/** Gives the admin commands access to the process and its machine. */
 export interface SystemInfo {
   readonly version: string
   /** Memory that the process may use: the limit of its container, or what the machine has. */
   readonly memory: SystemMemory
-  /** The keys of `envi`, in order. */
+  /** Returns the keys and values that the command `envi` prints, in order. */
   environment(): readonly (readonly [key: string, value: string])[]
   fileDescriptors(): FileDescriptorCounts
   /** The total size of the files in a directory, or 0 if the directory is missing. */
@@ -159,8 +159,9 @@ export class MemberView implements AdminView {
   ruokFailure(): string | undefined {
     if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
     const kind = this.#ensemble?.describe().question?.kind
-    // Fail only for these two reasons to wait for a decision. The other reasons can go away when
-    // another pod restarts, and a failing probe on this pod would prevent that restart.
+    // A member can wait for an administrator's decision for several reasons, but `ruok` fails only
+    // for the two below. The other reasons can go away when another pod restarts. If `ruok` failed
+    // for them too, this pod's failing probe would block the restart of that other pod.
     if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
     return `This member waits for a decision (${kind}): see its log, or zk recover\n`
   }
@@ -314,7 +315,8 @@ export class MemberView implements AdminView {
       yield {
         remote: connection.remote,
         secure: listener.secure,
-        // The member reads nothing more from a connection that has sent a four-letter word.
+        // Report 0 for a connection that has sent a four-letter word, because the member no longer
+        // reads from it.
         interestOps: session === undefined && stats.received > 0 ? 0 : 1,
         outstandingRequests: connection.waiting.length,
         packetsReceived: stats.received,
@@ -516,8 +518,8 @@ function sessionOf(watcher: Watcher): SessionId {
 }
 
 /**
- * Adds a value to the sum of its namespace, because several znodes in one namespace may have
- * quotas.
+ * Adds `value` to the sum for `namespace`, which is the first component of a path. A sum is needed
+ * because several znodes in one namespace may have quotas.
  */
 function add(sums: Map<string, number>, namespace: string, value: number): void {
   const key = keyBeside(sums, namespace)

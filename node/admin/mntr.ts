@@ -40,7 +40,10 @@ type QuantileReader = (summary: Summary, q: number) => number
 const BASIC_QUANTILES: readonly number[] = [0.5]
 const PROMETHEUS_QUANTILES: readonly number[] = [0.5, 0.9, 0.99]
 
-/** Samples of one metric for the default provider, without the prefix `zk_`. */
+/**
+ * Yields the samples of one metric in the format of Apache's default metrics provider, but without
+ * the prefix `zk_`.
+ */
 function* defaultSamples(metric: Metric): Generator<Sample> {
   const { name } = metric
   if (metric instanceof Counter) yield integerSample(name, metric.value)
@@ -78,7 +81,10 @@ function* summarySamples(name: string, summary: Summary): Generator<Sample> {
     yield integerSample(`${label}_${name}`, summary.quantile(q))
 }
 
-/** Samples of one metric for Prometheus, without the prefixes of the default provider. */
+/**
+ * Yields the samples of one metric for Prometheus. Unlike in Apache's default format, the metric's
+ * name gets no prefixes.
+ */
 export function* prometheusSamples(
   metric: Metric,
   quantile: QuantileReader,

@@ -113,7 +113,8 @@ export function readDelayGauges(view: AdminView): readonly DelaySample[] {
     const labels = { member, kind, ...(kind === 'link' && { peer: others.join() }) }
     samples.push({ name: 'zkcluster_slow_member', labels, value: 1 })
   }
-  // A healthy member exports zeros for itself, so that the metric isn't missing.
+  // Export 0 for each kind of delay that this member doesn't have, so that the metric exists on a
+  // healthy member too.
   for (const kind of ['cpu', 'network', 'quorumPort']) {
     if (delays.findings.some(each => each.member === me && each.kind === kind)) continue
     samples.push({ name: 'zkcluster_slow_member', labels: { member: me, kind }, value: 0 })
@@ -132,8 +133,8 @@ export function readDelayGauges(view: AdminView): readonly DelaySample[] {
 }
 
 /**
- * Our keys in `mntr` and `monitor`, where the operator and `zk` read them. `mntr` adds the prefix
- * `zk_` to each key.
+ * The keys that zkcluster adds to the commands `mntr` and `monitor`. The operator and `zk` read
+ * these keys. `mntr` adds the prefix `zk_` to each key.
  */
 export const MNTR_GAUGES = {
   memory_limit_bytes: 'The memory that the member may use in total.',

@@ -80,7 +80,7 @@ function memberFields(member: MemberView): JsonObject {
   }
 }
 
-/** `host:port`, the host as it was configured. */
+/** Formats an address as `host:port`, with the host spelled as in the configuration. */
 function addressText({ host, port }: HostAndPort): string {
   return hostAndPort(host, port)
 }
@@ -146,9 +146,9 @@ function disks(view: AdminView): DisksFields {
 }
 
 /**
- * Returns the token with which `recover` detects that the situation has changed since an
- * administrator saw it. The token changes with each recovery, but not with the writes that this
- * member serves (`stateToken`).
+ * Returns a token that identifies the current state (`stateToken`). `recover` uses the token to
+ * detect that the state has changed since an administrator saw it. Each recovery changes the token,
+ * but the writes that this member serves do not.
  */
 export function tokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
@@ -173,7 +173,8 @@ function zabState(view: AdminView): ZabStateFields {
     zab_epoch: epochOf(zxid),
     zab_counter: counterOf(zxid),
     zabstate: quorum.phase,
-    // Apache doesn't have this field, because its leaders can't hand over.
+    // Apache doesn't have this field, because an Apache leader can't hand its role over to another
+    // member.
     ...(quorum.isAppointed ? { appointed: true } : {}),
   }
 }

@@ -1,4 +1,7 @@
-/** What administrators and monitoring see of the ensemble, from the state of consensus. */
+/**
+ * Builds the view of the ensemble that admin commands and monitoring show. The data comes from this
+ * member's consensus state.
+ */
 import { type Member, memberOf, printMembership } from '../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'

@@ -22,7 +22,7 @@ export class RiskMonitor {
     this.#view = view
   }
 
-  /** Call this every SAMPLE_MS. */
+  /** Samples the memory and disk use. Call this every `SAMPLE_MS`. */
   sample(): void {
     // Take no sample while the member loads or receives its tree, because loading would look like
     // growth.
@@ -36,8 +36,9 @@ export class RiskMonitor {
     if (volume === undefined) return
     const { intervalMs, retainCount } = config.storage.purge
     const usedBytes = volume.sizeBytes - volume.freeBytes
-    // If autopurge is on, snapshots and logs accumulate only until the first ones are purged. So
-    // estimate the long-term disk use from the size of the tree, not from the current files.
+    // With autopurge, snapshots and logs don't accumulate forever. So leave out the size of the
+    // current files. Instead, count the size of the tree once for each snapshot that autopurge
+    // keeps.
     const retainedBytes =
       intervalMs > 0 ? usedBytes - this.#fileBytes() + retainCount * treeBytes : usedBytes
     this.#disk.add(nowMs, retainedBytes)

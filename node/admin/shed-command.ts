@@ -1,4 +1,7 @@
-/** `shed_connections`, with the request and the answer of Apache's ZOOKEEPER-5015. */
+/**
+ * Implements the AdminServer command `shed_connections`. Its request and answer follow Apache's
+ * ZOOKEEPER-5015.
+ */
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'

@@ -43,9 +43,10 @@ export class Trend {
 }
 
 /**
- * Computes the steady growth of the samples. It splits them into thirds, and takes the minimum of
- * each third. The result is the smaller of the two increases between those minimums. So neither a
- * figure that rises and falls nor a single jump counts as growth.
+ * Computes how fast the samples grow steadily. It splits the samples into thirds, and takes the
+ * minimum of each third. It then computes the growth rate from the first minimum to the second, and
+ * from the second to the third. The result is the lower rate. So a value that only rises and falls,
+ * or that jumps once, doesn't count as growing.
  */
 function growthOf(samples: readonly Sample[]): Growth {
   const count = Math.floor(samples.length / 3)

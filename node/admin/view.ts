@@ -43,7 +43,10 @@ export interface AdminView {
   outstandingRequests(): number
   treeCounts(): TreeCounts
   quotas(): QuotaCounts
-  /** The recorded digests, oldest first (every 128th zxid, the last 1024). */
+  /**
+   * The digests of the tree, oldest first. One is recorded at every 128th zxid, and the last 1024
+   * are kept.
+   */
   digests(): readonly DigestView[]
   sessions(): SessionsView
   sessionCounts(): SessionCounts
@@ -77,7 +80,7 @@ export interface AdminView {
   configuration(): ConfigurationView
   /** Sizes of all files in the data and log directories. */
   directorySizes(): DirectorySizes
-  /** The data or the log volume, whichever has less free space. */
+  /** The space on the data volume or on the log volume, whichever has less free. */
   volume(): VolumeSpace | undefined
   disk(): DiskView
   memory(): MemoryView
@@ -119,11 +122,14 @@ export interface AdminView {
    * members. Empty on a standalone server.
    */
   disks(): Disks
-  /** Makes this member's data the chosen history (`AdminOperations.recover`). */
+  /**
+   * Carries out an administrator's decision that the ensemble continues with this member's data
+   * (`AdminOperations.recover`).
+   */
   recover(voters: readonly PeerId[] | undefined): Promise<string | undefined>
   /**
-   * Closes a share of the connections, and returns their number. Returns undefined if another call
-   * is still running.
+   * Closes a share of the client connections, and returns how many it has closed. Returns undefined
+   * if an earlier call of this function is still running.
    */
   readonly shedConnections: (request: ShedRequest) => Promise<number | undefined>
   /** Makes the readiness probe fail for `forMs`, so that load balancers send no new clients. */
@@ -133,8 +139,8 @@ export interface AdminView {
   setLogLevel(level: LogLevel): void
 
   /**
-   * Whether these credentials have all five permissions on the ACL of `/`. If the request comes
-   * from another machine, they must also prove an identity.
+   * Checks whether the ACL of `/` grants all five permissions to these credentials. A caller on
+   * another machine must also prove who it is, even if the ACL allows everyone.
    */
   authorizeOnRoot(scheme: string, auth: string | null, caller: CallerView): Authorization
   readonly snapshots: SnapshotOperations
@@ -143,10 +149,13 @@ export interface AdminView {
 /** What the Prometheus exporter adds to the metrics of the member. */
 export interface PrometheusView {
   /**
-   * A quantile over the last minute, or since the last scrape. It is NaN if nothing was observed.
+   * Returns a quantile over the last minute, or over the time since the last scrape if that is
+   * longer. Returns NaN if nothing was observed.
    */
   quantile(summary: Summary, q: number): number
-  /** Samples of the process and its runtime, from the last collection. */
+  /**
+   * Returns the metrics of the process and its runtime, as they were when they were last collected.
+   */
   processSamples(): Iterable<PrometheusSample>
 }
 
@@ -164,8 +173,8 @@ export interface LoadView {
   /** An estimate of the part of `utilization` that the ensemble's writes caused. */
   readonly writeUtilization: number
   /**
-   * The rate of reads. Pings and watch events count as reads, because their load also follows a
-   * client when it moves to another member.
+   * The rate of reads. Pings and watch events count as reads, because they are the same kind of
+   * load: when a client moves to another member, this load moves with it.
    */
   readonly readsPerSecond: number
   /** The share of all requests that came from the busiest connection. */
@@ -175,12 +184,13 @@ export interface LoadView {
   /** The share of the requests that came from connections whose sessions own ephemeral znodes. */
   readonly ownerShare: number
   /**
-   * The highest recent share of time in which the main thread was running or waiting for a core.
+   * The share of time in which the main thread was running or waiting for a CPU core. The value is
+   * the highest of the last few samples.
    */
   readonly cpuPressure: number
 }
 
-/** The figures that point to future problems. Growth is measured in bytes. */
+/** Measurements that give early warning of problems. Each growth rate is in bytes per second. */
 export interface RiskView {
   readonly isPurging: boolean
   readonly memoryGrowth: readonly Growth[]
@@ -216,7 +226,8 @@ export interface CertificateView {
 
 export interface TreeCounts {
   /**
-   * The number of znodes as Apache counts them. The root counts twice, so an empty server has 5.
+   * The number of znodes as Apache counts them. Apache counts the root twice, so a new server with
+   * only its four built-in znodes reports 5.
    */
   readonly nodeCount: number
   readonly ephemeralCount: number
@@ -242,18 +253,21 @@ export interface DigestView {
   readonly digest: bigint
 }
 
-/** Sessions that expire in the same tick of the tracker. */
+/** A group of sessions that expire at the same time. Expiry times are rounded to ticks. */
 export interface ExpiryBucket {
   /** The expiry time on the wall clock, which `dump` prints as a date. */
   readonly expiresAtMs: number
-  /** The expiry time on the monotonic clock, which the AdminServer's answer uses as a key. */
+  /**
+   * The expiry time on the monotonic clock. The AdminServer's JSON output groups the sessions by
+   * this time.
+   */
   readonly expiresAtMonotonicMs: number
   readonly sessions: readonly { readonly id: SessionId }[]
 }
 
 /**
- * Values grouped by key, of which there may be very many. They are read while they are printed, and
- * may change meanwhile. A Map of arrays has this type too.
+ * A possibly very large set of values, grouped by key. The groups are read only as they are
+ * printed, so they may change during the printing. A Map of arrays satisfies this interface too.
  */
 export interface Groups<K, V> extends Iterable<readonly [K, Iterable<V>]> {
   readonly size: number
@@ -306,8 +320,9 @@ export interface ConnectionView {
   readonly remote: RemoteView
   readonly secure: boolean
   /**
-   * Imitates Java's selection key: 1 while the connection is readable, plus 4 while replies wait
-   * for the socket. It is 0 for the connection that sent the four-letter word.
+   * Imitates `interestOps` of Java's SelectionKey. The value is 1 while the connection is readable,
+   * and 4 is added while replies are waiting to be written to the socket. It is 0 for the
+   * connection that sent the current four-letter word.
    */
   readonly interestOps: number
   readonly outstandingRequests: number
@@ -358,9 +373,12 @@ export interface ConfigurationView {
 export interface DiskView {
   /** How long the current write to the transaction log has been running, or 0 if there is none. */
   readonly logWriteMs: number
-  /** Paths of the folders with data that was set aside, oldest first. */
+  /** The folders into which the member has moved data instead of deleting it, oldest first. */
   readonly setAside: readonly string[]
-  /** Why a full or hung disk keeps the member from serving or from writing. */
+  /**
+   * Set if a full or hung disk keeps the member from serving or from writing. The text describes
+   * the problem.
+   */
   readonly problem: string | undefined
 }
 
@@ -443,9 +461,15 @@ export interface QuorumView {
    * serving clients. The text tells the administrator what to do.
    */
   readonly split: string | undefined
-  /** True if `zk recover` has chosen this member, and it is waiting for a quorum. */
+  /**
+   * True if `zk recover` has chosen this member's data, and the member is still waiting for a
+   * quorum.
+   */
   readonly isChosen: boolean
-  /** Why this member would refuse `zk recover`, whichever voters the administrator chooses. */
+  /**
+   * Why this member would refuse `zk recover`, no matter which voters the administrator chose for
+   * the recovered ensemble.
+   */
   readonly recoveryRefusal: string | undefined
   /** Undefined unless this member is the leader. */
   readonly leader: LeaderView | undefined
@@ -479,8 +503,8 @@ export interface LeaderView {
 }
 
 /**
- * The result of an authorization. `unproven` means that the ACL allows everyone, but the request
- * came from another machine without proving an identity.
+ * The result of an authorization check. `unproven` means that the ACL allows everyone, but the
+ * request came from another machine and its sender hasn't proved an identity.
  */
 export type Authorization = 'authorized' | 'unauthenticated' | 'denied' | 'unproven'
 

@@ -17,7 +17,10 @@ interface Remembered {
   readonly fixed: Fixed
 }
 
-/** Calls `fixUpAcl` only once for consecutive creates with the same ACL. */
+/**
+ * Caches the last result of `fixUpAcl`, so that consecutive creates with the same ACL need only one
+ * call.
+ */
 export class AclFixer {
   readonly #schemes: Schemes
   readonly #maxBytes: number

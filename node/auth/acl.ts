@@ -6,14 +6,14 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import type { Schemes } from './schemes.ts'
 
 /**
- * An ACL with up to this many entries is searched at every check. For a longer one, the result is
- * cached (`LongAcls`).
+ * An ACL with more entries than this counts as long, and the results of its permission checks are
+ * cached (`LongAcls`). A shorter ACL is searched at every check.
  */
 const LONG_ACL = 20
 
 /**
- * Whether `acl` gives one of `ids` one of the permissions `perm` (client.md "Permission check").
- * An empty list admits only the super user.
+ * Checks whether a client with the identities `ids` has any of the permissions in `perm` (client.md
+ * "Permission check"). If `acl` is empty, only the super user has access.
  */
 export function mayAccess(
   schemes: Schemes,
@@ -44,15 +44,16 @@ function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]):
 /** The result for an ACL that no znode may have. The client gets error -114. */
 export const INVALID_ACL = 'invalid ACL'
 /**
- * The result for an ACL with a null field that would make Apache throw an exception. The client
- * gets error -5.
+ * The result for an ACL that has a null id, which would make Apache throw an exception. It is also
+ * the result if `auth` entries expand to too many bytes. The client gets error -5.
  */
 export const UNREADABLE_ACL = 'unreadable ACL'
 
 /**
  * Returns the ACL to store for a create or setACL. Duplicates are dropped, and `auth` entries are
- * replaced by the connection's own ids. The result is limited to `maxBytes`, because a larger ACL
- * could fill the memory, and its transaction could be too large for learners to read.
+ * replaced by the connection's own ids. The ACL is rejected if those replacements take more than
+ * `maxBytes`. Such an ACL could fill the memory, and its transaction could be too large for
+ * learners to read.
  */
 export function fixUpAcl(
   schemes: Schemes,
@@ -114,7 +115,7 @@ function withoutDuplicates(raw: readonly RawAcl[]): Iterable<RawAcl> {
 /** The fixed size of an entry, which has the permissions and two length fields. */
 const ENTRY_BYTES = 12
 
-/** Bytes that a list takes in a transaction. */
+/** Returns the number of bytes that the entries of an ACL take up in a transaction. */
 export function aclBytes(acl: readonly Acl[]): number {
   let bytes = 0
   for (const { id } of acl) bytes += ENTRY_BYTES + utf8Bytes(id.scheme + id.id).length
@@ -122,8 +123,8 @@ export function aclBytes(acl: readonly Acl[]): number {
 }
 
 /**
- * Hides the hashes in ids of scheme digest from clients without ADMIN (client.md "Rules of each
- * operation").
+ * Hides the password hashes in the `digest` entries of an ACL. This is for clients that lack the
+ * ADMIN permission (client.md "Rules of each operation").
  */
 export function maskDigests(acl: readonly Acl[]): readonly Acl[] {
   return acl.map(entry => {
@@ -142,7 +143,7 @@ const LETTERS = [
   ['a', Perms.admin],
 ] as const
 
-/** `scheme:id:cdrwa` entries joined by commas, as the audit log has them. */
+/** Formats an ACL for the audit log, as `scheme:id:cdrwa` entries joined by commas. */
 export function aclText(acl: readonly Acl[]): string {
   return acl
     .map(({ perms, id }) => {

@@ -20,7 +20,9 @@ export function derAt(bytes: Uint8Array, from: number): Der {
   return { tag: bytes[from]!, from, start, end: start + length }
 }
 
-/** The values inside a value. */
+/**
+ * Returns the values that are nested directly inside a DER value, such as the items of a SEQUENCE.
+ */
 export function parts(bytes: Uint8Array, { start, end }: Der): Der[] {
   const found: Der[] = []
   for (let at = start; at < end; at = found.at(-1)!.end) found.push(derAt(bytes, at))

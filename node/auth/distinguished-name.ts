@@ -22,7 +22,10 @@ const CONTEXT_0 = 0xa0
 /** The DER tags of UTF8, printable, T61, IA5, general, universal and BMP strings. */
 const STRINGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c, 0x1e])
 
-/** Returns the subject of a certificate in DER, which TLS must already have accepted. */
+/**
+ * Returns the subject of a DER-encoded certificate. The certificate must already have been accepted
+ * in a TLS handshake.
+ */
 export function subjectOf(certificate: Uint8Array): string {
   const [signed] = parts(certificate, derAt(certificate, 0))
   const fields = parts(certificate, signed!)

@@ -2,7 +2,7 @@
 
 /**
  * Parses an IPv4 address into 4 bytes, or an IPv6 address into 16. Returns undefined for anything
- * else, including zones and embedded IPv4 addresses.
+ * else, including an IPv6 address with a zone (`%eth0`) or an embedded IPv4 address.
  */
 export function parseAddress(text: string): Uint8Array | undefined {
   return text.includes(':') ? parseIpv6(text) : parseIpv4(text)

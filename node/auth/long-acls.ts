@@ -2,17 +2,17 @@ import type { Acl, Id } from '../../lib/wire/records/data.ts'
 
 interface Known {
   /**
-   * How many ids the connection had when `byList` was created. Comparing the count detects any
-   * change, because a connection can gain ids but never loses one.
+   * The number of auth ids that the connection had when `byList` was created. A connection can gain
+   * ids but never loses one. So if this number is unchanged, the ids are unchanged too.
    */
   readonly idCount: number
   readonly byList: WeakMap<readonly Acl[], number>
 }
 
 /**
- * Remembers which permissions long ACLs give to the ids of a connection. An ACL can have tens of
- * thousands of entries, and a single request can check it tens of thousands of times. Without this
- * cache, such a request would block the member for hours.
+ * Caches the permissions that a connection has under a long ACL. An ACL can have tens of thousands
+ * of entries, and a single request can check it tens of thousands of times. Without this cache,
+ * such a request would block the member for hours.
  */
 export class LongAcls {
   readonly #known = new WeakMap<readonly Id[], Known>()

@@ -1,7 +1,7 @@
 /**
- * How members authenticate each other before the protocol of a connection begins (quorum.md
- * "Authentication between members"): an exchange of QuorumAuthPackets, with bytes in and bytes
- * out.
+ * Members authenticate each other by exchanging QuorumAuthPackets before they use a connection
+ * (quorum.md "Authentication between members"). This module does no I/O: it takes the received
+ * bytes, and returns the bytes to send.
  */
 
 import { parsePrincipal } from '../../lib/kerberos/names.ts'
@@ -18,8 +18,8 @@ import {
 import { Writer } from '../../lib/wire/writer.ts'
 
 /**
- * The result of handling a chunk. `send` must be sent to the other side even if the exchange has
- * failed.
+ * The result of handling received bytes. The caller must send the bytes in `send` to the other
+ * side, even if the authentication has failed.
  */
 export type AuthStep =
   | { readonly state: 'open'; readonly send: Uint8Array }
@@ -46,7 +46,10 @@ export interface AuthExchange {
   readonly opening: Uint8Array
   /** Handles received bytes, which may be split into chunks anywhere. */
   push(chunk: Uint8Array): AuthStep
-  /** Ends the exchange because no more bytes will come, or the member has stopped waiting. */
+  /**
+   * Ends the exchange. Call this when no more bytes will arrive, or when the member gives up
+   * waiting for them.
+   */
   end(reason: string): AuthStep
 }
 
@@ -59,10 +62,10 @@ const PACKET_FIXED_BYTES = 16
 export const REFUSED = 'refused'
 
 /**
- * Whether a Kerberos principal is that of a member. As with Apache, its host must be one of
- * `hosts`. The service and the realm of the principal are not checked. A peer that has this
- * member's `own` principal is always admitted, even if no `server.N` entry names its host. Such a
- * peer has proved that it holds the same Kerberos key as this member.
+ * Checks whether a Kerberos principal belongs to a member. As in Apache ZooKeeper, the principal's
+ * host must be one of `hosts`, and its service and realm are not checked. A peer with the same
+ * principal as this member (`own`) is always admitted, even if no `server.N` entry names its host.
+ * Such a peer has proved that it holds the same Kerberos key as this member.
  */
 export function admitMember(
   principal: string,
@@ -109,8 +112,8 @@ export class ConnectingExchange implements AuthExchange {
     if (!isLast && status !== QuorumAuthStatus.inProgress) return failed(REFUSED)
     const answer = this.#side.answer(token ?? NOTHING)
     if (answer.outcome === 'failed') return failed(answer.reason)
-    // Fail unless the other side reports success in the same step in which it finishes proving its
-    // own identity.
+    // The other side must report success in the same packet that completes the proof of its
+    // identity. Fail if it reports success earlier or later.
     if (isLast !== (answer.outcome === 'done')) return failed(`status ${status} at the wrong time`)
     if (answer.outcome === 'done') return { state: 'done', send: NOTHING, rest, user: answer.user }
     return { state: 'open', send: packet(QuorumAuthStatus.inProgress, answer.token) }
@@ -127,8 +130,8 @@ export class AcceptingExchange implements AuthExchange {
   #hasBegun = false
 
   /**
-   * If `isRequired` is false, a member is also accepted if it doesn't authenticate, or if its
-   * authentication fails.
+   * If `isRequired` is false, the connecting member is accepted even if it skips or fails
+   * authentication.
    */
   constructor(side: SaslSide, isRequired: boolean) {
     this.#side = side
@@ -156,8 +159,9 @@ export class AcceptingExchange implements AuthExchange {
   }
 
   /**
-   * Handles the end of the input. The peer may send nothing after its id: in an election, the
-   * member with the smaller id connects only to ask the other one to connect back.
+   * Ends the exchange because no more bytes will arrive. This is normal in an election: the member
+   * with the smaller id connects only to ask the other member to connect back, and may send nothing
+   * after its id.
    */
   end(reason: string): AuthStep {
     return this.#without(reason, NOTHING)

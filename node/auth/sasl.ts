@@ -33,7 +33,7 @@ export interface ClientSaslOptions {
   readonly allowFailedClients: boolean
 }
 
-/** A mechanism that refuses every client, which replaces DIGEST-MD5 in FIPS mode. */
+/** A SASL mechanism that refuses every client. It replaces DIGEST-MD5 in FIPS mode. */
 export const REFUSING: SaslSide = {
   answer: () => ({ outcome: 'failed', reason: 'fips-mode=true refuses DIGEST-MD5' }),
 }

@@ -10,8 +10,9 @@ import type { ClientSasl } from './sasl.ts'
 export type AuthOutcome =
   | { readonly outcome: 'ok'; readonly ids: readonly Id[] }
   /**
-   * The client asked for this ensemble, or didn't name one. The request succeeds, but adds no id to
-   * the connection.
+   * Results of the scheme `ensemble`. With `rightEnsemble`, the client gave a name of this
+   * ensemble. With `anyEnsemble`, the client gave no name, or the member accepts any name. The
+   * request succeeds, but adds no id to the connection.
    */
   | { readonly outcome: 'anyEnsemble' | 'rightEnsemble' }
   | { readonly outcome: 'failed' }
@@ -35,7 +36,7 @@ export interface Scheme {
 interface Peer {
   /** The numeric address, as Java writes it. */
   readonly address: string
-  /** Subject of its certificate, as Java writes it. */
+  /** The subject of the peer's certificate, in the format that Java uses. */
   readonly subject?: string | undefined
 }
 
@@ -80,7 +81,10 @@ export class Schemes {
     return this.#byName.get(name)
   }
 
-  /** Returns the user name in an id, or '' if its scheme has no provider, such as `super`. */
+  /**
+   * Returns the user name in an id. Returns '' if no `Scheme` is registered for the id's scheme, as
+   * is the case for `super`.
+   */
   userName(id: Id): string {
     return this.#byName.get(id.scheme)?.userName(id.id) ?? ''
   }
@@ -140,8 +144,8 @@ export function saslScheme(wildcard: string | undefined): Scheme {
 }
 
 /**
- * The scheme `ensemble` never adds an id. It only ensures that a client has reached the ensemble
- * that it wants.
+ * Creates the scheme `ensemble`, which never adds an id to a connection. Clients use this scheme
+ * only to check that they have reached the right ensemble.
  */
 function ensembleScheme(names: readonly string[]): Scheme {
   return {

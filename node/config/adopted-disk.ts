@@ -16,10 +16,12 @@ export function dataDirOn(volume: string, adoptFrom: string | undefined): string
 }
 
 /**
- * Checks the server list that pravega's operator has left on the volume. Returns why a member must
- * not start with it, or undefined if it may. Pravega's servers keep zoo.cfg in the same place as
- * our members, and a member takes only the server list from that file. `dynamicCfg` is the content
- * of the dynamic configuration file that zoo.cfg names.
+ * Checks the server list that pravega's operator has left on the volume. Returns the reason why a
+ * member must not start with that list, or undefined if the list is usable.
+ *
+ * Pravega's zoo.cfg is at the path where a member saves its own zoo.cfg, so the member would take
+ * its server list from that file. `dynamicCfg` is the content of the dynamic configuration file
+ * that `zooCfg` refers to.
  */
 export function unusableListReason(
   zooCfg: string,

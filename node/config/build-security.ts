@@ -16,7 +16,7 @@ import { type Findings, shown } from './problems.ts'
 import { JAAS_KEY, type SaslSections } from './sasl-users.ts'
 import type { RawSettings } from './settings.ts'
 
-/** The SASL user whose password may be set outside the JAAS file. */
+/** The SASL user whose password can be overridden by `SASLAuthenticationProvider.superPassword`. */
 const SUPER_USER = 'super'
 
 export function buildAuth(
@@ -35,9 +35,9 @@ export function buildAuth(
   const isKerberos = sections.isKerberos(sasl.section)
   return {
     ...auth,
-    // FIPS mode applies only if the key is set explicitly. Up to 3.9.5, Apache accepts SASL
-    // passwords by default. Configurations that use passwords therefore don't set this key, and
-    // turning FIPS mode on by default would break them.
+    // Reject SASL passwords only if `fips-mode` is set to true explicitly. Up to 3.9.5, Apache
+    // accepts SASL passwords by default, so existing configurations with passwords don't set this
+    // key. Applying the key's default of true would break them.
     fipsMode: auth.fipsMode && given.has('fips-mode'),
     digest: {
       ...digest,
@@ -94,19 +94,20 @@ export function buildTls(
   const isQuorum = side === 'quorum'
   const keys = isQuorum ? read.memberTls : read.tls
   const prefix = isQuorum ? 'ssl.quorum.' : 'ssl.'
-  // Before 3.9.6, Apache's members did not check host names in FIPS mode, so their certificates may
-  // not contain host names. In that mode the check has to be enabled explicitly.
+  // Before 3.9.6, Apache's members didn't verify each other's host names in FIPS mode, so existing
+  // certificates may lack host names. In FIPS mode, we therefore verify host names between members
+  // only if `ssl.quorum.hostnameVerification` is set explicitly.
   const isLeftOut = isQuorum && read.auth.fipsMode && !given.has('ssl.quorum.hostnameVerification')
   const hostnameVerification = keys.hostnameVerification && !isLeftOut
   return {
     ...keys,
     keyStore: buildStore(keys.keyStore, `${prefix}keyStore`, findings),
     trustStore: buildStore(keys.trustStore, `${prefix}trustStore`, findings),
-    // Never trust public CAs for clients by default. A certificate identifies a client, and anyone
-    // can get one from a public CA.
+    // On the client port, don't fall back to the public CAs if there is no trust store. A client's
+    // certificate serves as its identity, and anyone can get a certificate from a public CA.
     trustsPublicAuthorities: isQuorum,
     hostnameVerification,
-    // Turning off hostnameVerification also turns off the check for clients, as in Apache.
+    // As in Apache, turning off hostnameVerification also turns off clientHostnameVerification.
     clientHostnameVerification: keys.clientHostnameVerification && hostnameVerification,
     reloadCertFiles: read.certReload[side],
   }

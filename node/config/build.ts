@@ -74,7 +74,10 @@ export function buildMetrics(
   return { ...metrics, provider: 'prometheus', ports, tls }
 }
 
-/** The placeholder id of a member without a myid, which the validation has already reported. */
+/**
+ * The placeholder id for a member that has no myid. Validation has already reported the missing
+ * myid as an error.
+ */
 const NO_SERVER_ID = -1
 
 export function buildQuorum(

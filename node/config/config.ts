@@ -65,8 +65,8 @@ export interface LimitsConfig extends Values<LimitKeys> {
 }
 
 /**
- * The settings for authentication. `enforce` already reflects sessionRequireClientSASLAuth, and
- * `sasl.superUsers` includes superUser.
+ * The settings for authentication. If sessionRequireClientSASLAuth is on, `enforce` is set to
+ * require SASL. `sasl.superUsers` includes the user from the key `superUser`.
  */
 export type AuthConfig = Values<AuthKeys> & {
   readonly digest: { readonly algorithm: DigestAlgorithm }
@@ -83,7 +83,10 @@ export type AuthConfig = Values<AuthKeys> & {
    * Kerberos.
    */
   readonly kerberos: { readonly rules: NameRules }
-  /** Whether the scheme `ensemble` is on. Without `ensembleNames` it accepts any name. */
+  /**
+   * Whether the authentication scheme `ensemble` is on. With that scheme, a client names the
+   * ensemble that it expects to reach. If `ensembleNames` is empty, any name is accepted.
+   */
   readonly hasEnsembleScheme: boolean
 }
 
@@ -96,16 +99,16 @@ export interface ClientLogins {
   /** The paths to which users are confined. Other users may use the whole tree. */
   readonly subtrees: ReadonlyMap<string, readonly string[]>
   /**
-   * The revision number in the JAAS file. The program that writes the file uses it to tell when a
-   * new version has taken effect.
+   * The revision number in the JAAS file. The member reports it, so that the program that writes
+   * the file can tell when a new version has taken effect.
    */
   readonly revision: number | undefined
 }
 
 /**
- * Reads the JAAS file again. The sections for clients and for members are read separately, so that
- * a mistake in one doesn't affect the other. Both functions throw ConfigError if their sections are
- * invalid.
+ * Functions that read the JAAS file again. The sections for clients and for members are read
+ * separately, so that a mistake in one doesn't affect the other. Each function throws ConfigError
+ * if its sections are invalid.
  */
 export interface JaasFile {
   readClients(readFile: ReadFile): ClientLogins
@@ -151,7 +154,7 @@ export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStor
    * trusted.
    */
   readonly trustsPublicAuthorities: boolean
-  /** Reload stores when their files change. */
+  /** Whether the key store and trust store are reloaded when their files change. */
   readonly reloadCertFiles: boolean
 }
 
@@ -169,8 +172,9 @@ export interface QuorumConfig extends Values<QuorumKeys> {
    */
   readonly membershipIsStatic: boolean
   /**
-   * True if another voter is known to have data. A member with an empty disk then keeps waiting for
-   * that voter.
+   * True if this member's disk is empty and another voter is known to have data. This member then
+   * waits to hear from all voters before it elects a leader, instead of giving up on them after a
+   * timeout.
    */
   readonly awaitsAllVoters?: boolean
   /** TLS between members. */

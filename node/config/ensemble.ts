@@ -27,7 +27,10 @@ export interface ConfiguredEnsemble {
   readonly isKept: boolean
   /** The member's id, or undefined if myid is missing or invalid. */
   readonly serverId: PeerId | undefined
-  /** Why myid is invalid; this matters only in an ensemble. */
+  /**
+   * The reason why myid is invalid. It matters only in an ensemble, because a standalone server
+   * needs no id.
+   */
   readonly serverIdProblem: string | undefined
 }
 
@@ -54,8 +57,8 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
       : readDynamic(sources, dynamicConfigPath, findings)
   const alone = { membership: filed ?? NO_MEMBERS, lastSeen: undefined, isKept: false, ...own }
   if (configPath === undefined) return alone
-  // If reconfig is disabled, ignore the copies in the data directory, and use only zoo.cfg and its
-  // dynamic files, as Apache does.
+  // The data directory may hold its own copies of the membership. If reconfig is disabled, ignore
+  // them and use only zoo.cfg and its dynamic files, as Apache does.
   const paths = read.features.reconfigEnabled ? keptPaths(configPath, dataDir) : undefined
   const kept = paths && readWhole(sources, paths.committed, findings)
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
@@ -63,7 +66,8 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
     .reduce(newerOf, undefined)
   const newest = newerOf(filed, kept) ?? NO_MEMBERS
   const lastSeen = (next?.version ?? 0n) > newest.version ? next : undefined
-  // `filed` is undefined if the server list in zoo.cfg is invalid, which has already been reported.
+  // `filed` is undefined if the server list in zoo.cfg is invalid. That problem has already been
+  // added to `findings`.
   if (filed === undefined || newest !== kept) return { ...alone, lastSeen }
   const membership = startWithKept(kept, filed, own.serverId, paths!.committed, findings)
   return { membership, lastSeen, isKept: true, ...own }

@@ -75,8 +75,8 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
 }
 
 /**
- * Runs a container's start-up checks before any file is written. Returns `config` with further
- * warnings. Throws ConfigError.
+ * Runs a container's start-up checks before any file is written. Returns `config` with the warnings
+ * of those checks added. Throws ConfigError if a check fails.
  */
 export function checkStart(
   config: Config,
@@ -130,10 +130,10 @@ function warnIgnored(
 }
 
 /**
- * Warns about variables that are meant for other images. Ignoring them silently would be dangerous:
- * without its server list, every member would run standalone, and without its passwords, every
- * member would be open to all. Variables that Kubernetes creates for Services called `zoo` or
- * `zookeeper` are not reported.
+ * Warns about variables that are meant for other images. Ignoring them silently would be dangerous.
+ * If an ignored variable holds the server list, every member runs standalone. If it holds the
+ * passwords, every member is open to all. There is no warning for the variables that Kubernetes
+ * creates for Services called `zoo` or `zookeeper`.
  */
 function warnUnread(layout: Layout, environment: Environment, findings: Findings): void {
   const unread = [...environment]

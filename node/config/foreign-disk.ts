@@ -1,8 +1,8 @@
 /**
- * What a pod finds on volumes that were moved to a ZkCluster from an Apache ZooKeeper, rather than
- * prepared by one of our pods. That server may have kept its transaction log on another volume, or
- * its data in another folder. A member would then not find the data, and would begin a new ensemble
- * without the acknowledged writes.
+ * Describes the content of volumes that a ZkCluster has taken over from an Apache ZooKeeper server.
+ * The Apache server may have kept its transaction log on another volume, or its data in another
+ * folder. A member wouldn't find those files, and would begin a new ensemble that lacks
+ * acknowledged writes.
  */
 export interface ForeignDisk {
   /** Whether `version-2` contains snapshots, and whether it contains transaction logs. */
@@ -14,8 +14,8 @@ export interface ForeignDisk {
   /** The path of a `version-2` folder in an unexpected place on one of the volumes. */
   readonly elsewhere: string | undefined
   /**
-   * The value that `spec.adoptFrom` needs so that the member uses the folder `elsewhere`, or '' if
-   * the field must be unset.
+   * The value of `spec.adoptFrom` that would make the member use the misplaced `version-2` folder
+   * (see `elsewhere`). '' means that `spec.adoptFrom` must be unset.
    */
   readonly fitsWith?: '' | 'Bitnami' | undefined
   /** True if `zk restore` has written the snapshot, which therefore needs no log. */

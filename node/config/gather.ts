@@ -15,7 +15,7 @@ interface Gathered {
    * hidden.
    */
   readonly properties: ReadonlyMap<string, string>
-  /** The same properties, with their secrets. */
+  /** Looks up a system property by name. Unlike `properties`, it returns secrets as they are. */
   readonly propertyOf: PropertyOf
   /** Whether the value of a key must not be shown. */
   readonly isSecret: (name: string) => boolean
@@ -25,8 +25,9 @@ interface Gathered {
 const JAVA_STORES = 'javax.net.ssl.'
 
 /**
- * Merges both sources; zoo.cfg wins. An unknown key causes a warning that suggests the most
- * similar known key. Its value is never shown, because it may be a secret.
+ * Merges zoo.cfg and the system properties. If both set a key, zoo.cfg wins. An unknown key causes
+ * a warning that suggests the most similar known key. The value of an unknown key is never shown,
+ * because it may be a secret.
  */
 export function gather(
   entries: ReadonlyMap<string, string>,
@@ -70,7 +71,8 @@ export function gather(
 }
 
 /**
- * Returns the name that a system property has in keys.ts, or undefined if it isn't one of our keys.
+ * Converts the name of a system property to the name of its key in keys.ts. Returns undefined if
+ * the property isn't one of our keys.
  */
 function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): string | undefined {
   const key = findKey(name)
@@ -79,8 +81,8 @@ function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): s
     if (key !== undefined && isProperty(key)) {
       findings.warn(`-D${name} has no effect; write it as -D${PROPERTY_PREFIX}${name}`)
     } else if (name.startsWith(JAVA_STORES)) {
-      // Warn, because Apache's members fall back to this store if none is configured, and ours
-      // don't.
+      // Warn about `javax.net.ssl.*`. Apache's members fall back to these key and trust stores if
+      // no others are configured, but our members don't.
       findings.warn(`-D${name} has no effect; stores are named by ssl.* and ssl.quorum.*`)
     } else if (key === undefined && unread.nearest(name)?.source === 'jvm') {
       findings.warn(`-D${name} has no effect${suggestion(name, unread)}`)

@@ -81,8 +81,9 @@ export class MissingProperty extends Error {
 
 /**
  * Replaces `${name}` with the value of a system property, as Java does. `${/}` becomes a slash, and
- * `${{...}}` is left as it is. Java refuses the whole file if a property is missing, but we expand
- * only the values that we need. Throws MissingProperty.
+ * `${{...}}` is left as it is. Throws MissingProperty if the property isn't set. Java refuses the
+ * whole file in that case. We call this function only for the values that we use, so a missing
+ * property elsewhere in the file does no harm.
  */
 export function expand(text: string, propertyOf: PropertyOf): string {
   return text.replaceAll(

@@ -14,20 +14,23 @@ const JAVA_ONLY: readonly (readonly [string, string])[] = [
 /** The variables that the JVM and the `java` launcher read before the command line. */
 const BEFORE_COMMAND: readonly string[] = ['JAVA_TOOL_OPTIONS', 'JDK_JAVA_OPTIONS']
 /**
- * The variables that override those above. zkServer.sh puts the first two on the command line, and
- * the JVM reads the last one after the command line.
+ * The variables that override those in `BEFORE_COMMAND`. zkServer.sh puts the first two on the
+ * command line, and the JVM reads the last one after the command line.
  */
 const FROM_COMMAND: readonly string[] = ['SERVER_JVMFLAGS', 'JVMFLAGS', '_JAVA_OPTIONS']
 
-/** The variables that cause no warning. We don't use CLIENT_JVMFLAGS, but zkCli.sh does. */
+/**
+ * The environment variables that may contain `-D` flags without causing a warning. The member
+ * doesn't read CLIENT_JVMFLAGS, but that variable is included because zkCli.sh reads it.
+ */
 const READ: ReadonlySet<string> = new Set([...BEFORE_COMMAND, ...FROM_COMMAND, 'CLIENT_JVMFLAGS'])
-/** Matches system properties for a ZooKeeper server, in any variable. */
+/** Matches a `-D` flag that sets a system property of a ZooKeeper server. */
 const OURS = /(^|[\s"'])-D(zookeeper\.|jute\.|java\.security\.auth\.login\.config)/
 
 /**
- * System properties from the environment. The last of several duplicates wins, in the order in
- * which a JVM reads the variables. `ZOO_DATADIR_AUTOCREATE_DISABLE=1` counts too: Apache's
- * zkServer.sh turns it into a property.
+ * Returns the system properties that environment variables set. The variables are read in the same
+ * order as in a JVM, and the last value of a property wins. `ZOO_DATADIR_AUTOCREATE_DISABLE=1` also
+ * sets a property, as it does in Apache's zkServer.sh.
  */
 export function systemPropertiesOf(
   environment: ReadonlyMap<string, string>,
@@ -46,7 +49,8 @@ export function systemPropertiesOf(
   takeAll(FROM_COMMAND)
   for (const [variable, text] of environment) {
     if (READ.has(variable) || !OURS.test(text)) continue
-    // Don't warn if a shell or Kubernetes has expanded this variable into one that we do read.
+    // Don't warn if this variable's text also appears in a variable that we read. That happens when
+    // a shell or Kubernetes expands one variable inside another.
     if (FROM_COMMAND.some(each => environment.get(each)?.includes(text))) continue
     findings.warn(`${variable} has no effect; -D flags belong in SERVER_JVMFLAGS`)
   }

@@ -1,8 +1,8 @@
 /**
- * Keeps a copy of the membership from the last reconfig in the data directory, next to `myid`.
- * Apache stores it only in the folder of zoo.cfg, which may be read-only, or be recreated with each
- * container. An Apache server then restarts with the outdated membership, and may serve without the
- * writes that the current members have acknowledged.
+ * Keeps a copy of the current membership in the data directory, next to `myid`. Apache stores the
+ * result of a reconfig only in the folder of zoo.cfg. That folder may be read-only, or may be
+ * recreated with each container. In those cases an Apache server restarts with an outdated
+ * membership, and may serve a tree that lacks acknowledged writes.
  */
 import {
   hasSameMembers,
@@ -16,13 +16,14 @@ import type { Findings } from './problems.ts'
 
 export interface KeptPaths {
   readonly committed: string
-  /** The file of a configuration that was proposed, and isn't known to be committed. */
+  /** The file for a membership that has been proposed but isn't known to be committed. */
   readonly next: string
 }
 
 /**
  * Returns the paths of the membership files in the data directory. Returns undefined if zoo.cfg is
- * inside the data directory, because its dynamic files then last as long as the data.
+ * itself inside the data directory. No copy is needed then, because the dynamic configuration files
+ * next to zoo.cfg last as long as the data.
  */
 export function keptPaths(configPath: string, dataDir: string): KeptPaths | undefined {
   const folder = dataDir.replace(/(.)\/+$/, '$1')
@@ -31,8 +32,8 @@ export function keptPaths(configPath: string, dataDir: string): KeptPaths | unde
 }
 
 /**
- * Returns the membership that member `me` starts with when `kept`, which was read from `path`, is
- * newer than `filed`, the server list in zoo.cfg.
+ * Returns the membership that member `me` starts with. Call this when the stored membership `kept`
+ * is newer than `filed`, the server list in zoo.cfg. `path` is the file that `kept` was read from.
  */
 export function startWithKept(
   kept: Membership,
@@ -58,10 +59,10 @@ export function startWithKept(
   }
   const own = me === undefined ? undefined : memberOf(filed, me)
   if (own === undefined || memberOf(kept, own.id) !== undefined) return kept
-  // zoo.cfg lists this member, but the newer membership doesn't, so the member has either been
-  // removed or not joined yet. Start it as an observer, so that it can't vote. Give its
-  // configuration a version that is one lower, so that it adopts the configuration of the other
-  // members as soon as it reaches them.
+  // zoo.cfg lists this member, but the newer membership doesn't. So the member either has been
+  // removed or hasn't joined yet. Start it as an observer, so that it can't vote. Lower the version
+  // of its configuration by one, so that it adopts the other members' configuration as soon as it
+  // reaches them.
   const observer: Member = { ...own, role: 'observer' }
   const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
   return { ...kept, members, version: kept.version - 1n }
@@ -74,8 +75,9 @@ export function startWithKept(
 function haveCommonPlace(kept: Membership, filed: Membership): boolean {
   const known = placesOf(kept)
   const named = placesOf(filed)
-  // Compose files write 0.0.0.0 in a member's own `server.N` line, and the first member may have no
-  // other line. Then there is no address to compare.
+  // zoo.cfg may contain no address that can be compared. With Docker Compose, a member's own
+  // `server.N` line uses 0.0.0.0, and the first member may have no other server line. Count that
+  // case as a match.
   if (named.length === 0) return filed.members.length > 0
   return named.some(place => known.includes(place))
 }

@@ -6,11 +6,11 @@
 import type { Secret } from './secret.ts'
 
 /**
- * Where a value may come from:
- * zoo.cfg   a key that is parsed explicitly, only in zoo.cfg;
- * property  `<name>` in zoo.cfg or `-Dzookeeper.<name>`, zoo.cfg wins;
- * both      a key of zoo.cfg whose default `-Dzookeeper.<name>` sets;
- * jvm       only `-D<name>`.
+ * Where the value of a key can be set:
+ * - `zoo.cfg`: only in zoo.cfg, where the key is parsed explicitly.
+ * - `property`: as `<name>` in zoo.cfg, or with `-Dzookeeper.<name>`. zoo.cfg takes precedence.
+ * - `both`: in zoo.cfg. `-Dzookeeper.<name>` sets the key's default.
+ * - `jvm`: only with `-D<name>`.
  */
 export type KeySource = 'zoo.cfg' | 'property' | 'both' | 'jvm'
 
@@ -23,13 +23,13 @@ export type KeyUse = 'honoured' | 'warned' | 'refused'
 export type Unit = '' | 'ms' | 'hours' | 'ticks' | 'bytes' | 'KB' | 'MB'
 
 export type KeyType =
-  /** For a system property, any word other than true and false counts as `otherwise`. */
+  /** `otherwise` is the value that a system property gets if its text is neither true nor false. */
   | { readonly kind: 'boolean'; readonly otherwise: boolean }
   | {
       readonly kind: 'integer'
       readonly min: number
       readonly max: number
-      /** Smaller values are raised to this, with a warning, as Apache does. */
+      /** As in Apache, a value below this number is raised to this number, with a warning. */
       readonly raiseTo: number
     }
   | { readonly kind: 'number'; readonly min: number; readonly max: number }
@@ -89,7 +89,10 @@ export function integerValue(value: number, unit: Unit = '', range: Range = {}):
   return { type: integer(range), default: String(value), unit }
 }
 
-/** A whole number whose negative values mean "off" or "derived". */
+/**
+ * Declares a whole number that may be negative. A negative value means that the feature is off, or
+ * that the actual value is derived.
+ */
 export function signedInteger(value: number, unit: Unit = ''): Value<number> {
   return integerValue(value, unit, { min: -INTEGER_MAX - 1 })
 }
@@ -173,7 +176,7 @@ export function keysOf(table: object): readonly Key[] {
   return Object.values(table).flatMap((entry: object) => (isKey(entry) ? [entry] : keysOf(entry)))
 }
 
-/** The same table with this prefix before all names. */
+/** Returns a copy of the table in which the name of every key starts with `prefix`. */
 export function prefixed<Table extends object>(prefix: string, table: Table): Table {
   const entries = Object.entries(table).map(([field, entry]: [string, object]) => [
     field,
@@ -182,7 +185,10 @@ export function prefixed<Table extends object>(prefix: string, table: Table): Ta
   return Object.fromEntries(entries) as Table
 }
 
-/** Whether a name stands for a family of keys. */
+/**
+ * Checks whether a key stands for a family of keys that differ only in their suffix, such as
+ * `server.N`.
+ */
 export function isFamily(key: Key): boolean {
   return key.name.endsWith('.N')
 }

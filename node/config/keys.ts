@@ -21,7 +21,7 @@ import {
 import { StorageKeys } from './keys/storage.ts'
 import { UNUSED_KEYS } from './keys/unused.ts'
 
-/** The tables that configure a member. */
+/** The configuration keys of a member, in one table for each topic. */
 class Tables {
   basic: BasicKeys = new BasicKeys()
   clientPort: ClientPortKeys = new ClientPortKeys()

@@ -10,8 +10,8 @@ const CLIENTS_LEAST_BYTES: number = 8 * MIB
 export interface MemoryShares {
   readonly limitBytes: number
   /**
-   * The memory for znodes and ACL lists, including `reserveBytes`. Clients may use what the tree
-   * leaves free.
+   * The memory for znodes and ACL lists, including `reserveBytes`. Any part that the tree doesn't
+   * use is available for serving clients.
    */
   readonly dataBytes: number
   /**
@@ -25,13 +25,15 @@ export interface MemoryShares {
    */
   readonly clientBytes: number
   /**
-   * The memory for transactions that are kept for learners. The replies of one turn of the event
-   * loop may use the same amount.
+   * The memory for recent transactions, which are kept for synchronising learners. The replies from
+   * one iteration of the event loop may use the same amount.
    */
   readonly bufferBytes: number
   /**
-   * The memory for the writes in flight in each lane (`node/pipeline/limits/lanes.ts`). The leader
-   * holds several copies of the writes in all members' lanes.
+   * The memory limit for the writes in flight in one lane. A lane is a group of writes: heavy
+   * writes have their own lane, so that they don't block light ones
+   * (`node/pipeline/limits/lanes.ts`). Every member has its own lanes, and the leader holds several
+   * copies of each write in any of them.
    */
   readonly laneBytes: number
   /**
@@ -54,12 +56,13 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     limitBytes,
     dataBytes,
     reserveBytes: Math.ceil(dataBytes / 16),
-    // The data gets three quarters of the memory that the runtime leaves, and clients get half of
-    // the rest. The other half is for free blocks and buffers.
+    // Of the memory that remains after `RUNTIME_BYTES`, three quarters are for znodes and one
+    // eighth is for clients. So the clients get a sixth of `dataBytes`. The last eighth is for
+    // buffers and for allocated blocks that are unused.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
-    // Keep this small, because the writes in flight may be committed together, and all clients wait
-    // while they are applied.
+    // Keep this limit small. All writes in flight may be committed at once, and the member serves
+    // no client while it applies them.
     laneBytes: Math.floor(Math.min(8 * MIB, limitBytes / 256)),
     backlogBytes: Math.floor(limitBytes / 8),
     safeBytes: Math.floor(

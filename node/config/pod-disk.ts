@@ -17,17 +17,20 @@ export type DiskClass =
   /** The disk is empty, or holds the data of this member. */
   | { readonly is: 'own' }
   /**
-   * The disk is a volume snapshot of a member of another ensemble, and this ensemble starts from
-   * that data.
+   * The disk was created from a volume snapshot that was taken in another ensemble. This ensemble
+   * starts from that data.
    */
   | { readonly is: 'snapshot' }
-  /** The disk belongs to a cluster that was copied as a whole. */
+  /**
+   * This ZkCluster was created on copies of all disks of another ZkCluster, and this disk is one of
+   * the copies.
+   */
   | { readonly is: 'clone' }
   /** The disk is left over from an attempt to create the cluster that never served a client. */
   | { readonly is: 'abandoned' }
   /**
-   * The disk's content must not be used. The member erases the disk, and then records `version` on
-   * it. That record later tells the member that it has already erased the disk for this version.
+   * The disk's content must not be used, so the member erases the disk. It then stores `version` on
+   * the disk as a marker, so that it doesn't erase the disk again at the next start.
    */
   | { readonly is: 'obsolete'; readonly version: string }
   /** The disk may hold the only copy of some data, so an administrator has to decide. */
@@ -64,8 +67,9 @@ const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
 const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
 
 /**
- * Classifies the disk of a member that was removed from the configuration at `version`. The disk
- * must be erased once after the removal. Data that the member has received since then is kept.
+ * Classifies the disk of a member that was removed from the ensemble in the configuration with this
+ * `version`. The data from before the removal must be erased. If the disk has already been erased
+ * for this removal, the member keeps the data that it has received since.
  */
 function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
   const isOlder =
@@ -112,9 +116,9 @@ function ofOtherMember(
 }
 
 /**
- * Whether this ZkCluster was created on copies of another ZkCluster's disks, for example in another
- * namespace. The server list on such a disk names the members of the original, which may still be
- * running.
+ * Checks whether this ZkCluster was created on copies of another ZkCluster's disks, for example in
+ * another namespace. The server list on a copied disk names the members of the original cluster,
+ * which may still be running.
  */
 function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
   return (
@@ -126,8 +130,8 @@ function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
 }
 
 /**
- * Returns the reason to refuse a single disk that comes from a cluster of the same name in another
- * namespace.
+ * Checks whether the disk comes from a cluster with the same name in another namespace. If so,
+ * returns the reason to refuse the disk.
  */
 function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
   // Skip this check during a migration, because the old members may have the same names as these
@@ -141,13 +145,15 @@ function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
 }
 
 /**
- * Whether the disk is from an earlier, abandoned attempt to create the cluster. Such an attempt
- * leaves disks whose configuration names members that may never start. No client has been served
- * yet, so it is safe to replace that configuration with the new attempt's. The operator's
- * permission for a first start isn't enough to prove that the disk is abandoned, because that
- * permission comes from a mounted ConfigMap, which may be outdated. So the uid on the disk must
- * differ too. With the same uid, the member has started in the current attempt, and may know of
- * later reconfigurations that it must not forget.
+ * Checks whether the disk is from an earlier, abandoned attempt to create the cluster. The
+ * configuration on such a disk names members that may never start. That attempt never served a
+ * client, so it is safe to replace its configuration with the new one.
+ *
+ * While the operator allows the ensemble to start for the first time, `firstStartOf` is the uid of
+ * the ZkCluster. The value comes from a mounted ConfigMap, which may be outdated, so the ensemble
+ * may in fact have started already. The disk therefore counts as abandoned only if it doesn't
+ * record the same uid. A disk with the same uid belongs to the current attempt, and may hold later
+ * reconfigurations that the member must not forget.
  */
 function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
   const isKnown = disk.zooCfg !== undefined
@@ -156,8 +162,9 @@ function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): b
 
 /**
  * Returns the reason to refuse a disk whose transaction log is not where this pod expects it. That
- * happens if a cluster is recreated on its old disks, but a separate log volume is added or
- * removed. The member would then not find its old log, and acknowledged writes would be lost.
+ * happens if a user recreates a cluster on its old disks, and at the same time adds or removes the
+ * separate log volume. The member would then not find its old log, and acknowledged writes would be
+ * lost.
  */
 function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
   if (zooCfg === undefined || hasLogVolume({ zooCfg }) === hasLogVolume(world)) return undefined
@@ -168,8 +175,8 @@ function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
 
 /**
  * Returns the reason to refuse a disk that belongs to another ZkCluster. If that cluster had a
- * single voter, the disk names no other member. With such a disk, this member would form a quorum
- * by itself, and serve different data than the rest of its ensemble.
+ * single voter, the configuration on the disk names no other member. This member would then form a
+ * quorum by itself, and serve different data than the rest of its ensemble.
  */
 function ofOtherCluster(
   { podName, isVoter }: PodWorld,

@@ -1,7 +1,7 @@
 /**
- * The host names of members in pods: `zk-0.zk-headless.apps.svc.cluster.local`. A backup tool
- * copies disks, ConfigMaps and even pods into another namespace unchanged. The host names in those
- * copies still point to the members of the original.
+ * Members in pods have host names such as `zk-0.zk-headless.apps.svc.cluster.local`. A backup tool
+ * may copy disks, ConfigMaps and even pods unchanged into another namespace. The host names in
+ * those copies still point to the members of the original cluster.
  */
 
 /**
@@ -17,8 +17,9 @@ export function ownDomain(given: string, podName: string, hosts: string): string
 }
 
 /**
- * Checks whether these `server.N` lines name pods behind a Service of the same name as in `domain`,
- * but none in `domain` itself. If so, returns their domain.
+ * Detects `server.N` lines that were copied from another domain, and returns that domain. The first
+ * label of a domain is the name of a Service, and only hosts with the same first label as `domain`
+ * are considered. Returns undefined if any of those hosts is in `domain` itself.
  */
 export function otherDomain(lines: string, domain: string): string | undefined {
   const [service] = domain.split('.')

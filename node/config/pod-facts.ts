@@ -1,13 +1,16 @@
 import type { ForeignDisk } from './foreign-disk.ts'
 
-/** The pod, and what is mounted into it. */
+/** Describes the pod and the settings that are mounted into it. */
 export interface PodWorld {
   /** The pod's name, which ends with a dash and its ordinal. */
   readonly podName: string
   /** Id of the member with ordinal 0. */
   readonly firstId: number
   readonly isVoter: boolean
-  /** True for an observer that keeps its role even if no configuration lists it. */
+  /**
+   * True for an observer that stays in the ensemble even if the dynamic configuration doesn't list
+   * it (`observer.pinned`).
+   */
   readonly isPinned: boolean
   /** True if the disk is deleted with the pod, so an empty disk is normal. */
   readonly isEphemeral: boolean
@@ -20,30 +23,33 @@ export interface PodWorld {
   /** The `server.N` lines of the current ensemble. */
   readonly members: string
   /**
-   * The permission for a first start: until this time, in seconds since 1970, a listed voter may
-   * start with an empty disk.
+   * Until this time, a voter in `members` may start with an empty disk, because the cluster is
+   * starting for the first time. In seconds since 1970.
    */
   readonly firstStartUntil: number | undefined
   /**
-   * The uid of the ZkCluster that gives the permission in `firstStartUntil`. It is undefined if
-   * there is no such permission, or if the permission names no uid.
+   * The uid of the ZkCluster whose first start `firstStartUntil` permits. It is undefined if
+   * `firstStartUntil` isn't set, or if the ConfigMap has no uid.
    */
   readonly firstStartOf: string | undefined
   /**
-   * A line `id=version` for each member that was removed from the configuration. The member must
-   * erase its disk, unless it has already done so for that version.
+   * A line `id=version` for each member that was removed from the configuration. That member must
+   * erase its disk, unless `PodDisk.wipedAt` shows that it has already done so for this version.
    */
   readonly wipe: string
-  /** A line `id=ensemble` for each disk that began as a copy of another ensemble's member. */
+  /**
+   * A line `id=uid` for each member whose disk began as a copy from another ensemble. The uid is
+   * that of the ZkCluster that restored the disk.
+   */
   readonly restored: string
   /**
-   * A line `id=claim` for each member whose PersistentVolumeClaim is older than this ZkCluster.
-   * Such a disk may be a copy from another cluster.
+   * A line `id=claim` for each member whose PersistentVolumeClaim is older than this ZkCluster. The
+   * disk of such a member may be a copy from another cluster.
    */
   readonly inherited: string
   /**
-   * When this ZkCluster was created, in seconds since 1970. It is undefined if the cluster
-   * inherited no disks.
+   * When this ZkCluster was created, in seconds since 1970. It is undefined if `inherited` is
+   * empty.
    */
   readonly createdAt: number | undefined
   /**
@@ -64,20 +70,23 @@ export interface PodDisk {
   readonly hasData: boolean
   /** The content of `currentEpoch`, if that file exists. */
   readonly epoch?: number | undefined
-  /** True if the volume for the transaction log isn't the one that belongs to this data volume. */
+  /**
+   * True if the transaction log has its own volume, and that volume was emptied or replaced after
+   * this member began to use the data volume.
+   */
   readonly isLogLost: boolean
-  /** The version that the member recorded when it last erased this disk (see `PodWorld.wipe`). */
+  /** The version from `PodWorld.wipe` for which the member last erased this disk. */
   readonly wipedAt: string | undefined
   /**
-   * If this disk began as a copy of another member's, the ensemble that has since adopted it (see
-   * `PodWorld.restored`).
+   * If this disk began as a copy of another member's disk, the uid from `PodWorld.restored` that
+   * the member saved when it took the disk over.
    */
   readonly restored: string | undefined
-  /** The uid of the ZkCluster during whose creation this member first started. */
+  /** The uid of the ZkCluster that was being created when this member first started. */
   readonly firstStartOf: string | undefined
   /**
-   * What another ZooKeeper has left on the disk. It is absent if one of our pods has used the disk
-   * before.
+   * Describes the files that a different ZooKeeper installation has left on the disk. It is absent
+   * if one of our pods has used the disk before.
    */
   readonly foreign?: ForeignDisk
 }
@@ -106,14 +115,17 @@ export function isMigrating({ migrating, domain }: PodWorld): boolean {
   return migrating === domain
 }
 
-/** Whether listed voters may start with empty disks now. */
+/**
+ * Whether the cluster is starting for the first time, so that the voters in `members` may start
+ * with empty disks.
+ */
 export function isFirstStart({ firstStartUntil = 0, nowSeconds }: PodWorld): boolean {
   return firstStartUntil > nowSeconds
 }
 
 /**
- * Returns the uid of the ZkCluster if it is being created now and this member is one of its first
- * voters.
+ * Returns the uid of the ZkCluster if that cluster is being created now and this member is one of
+ * its first voters. Otherwise returns undefined.
  */
 export function presentCreation(world: PodWorld): string | undefined {
   return isFirstStart(world) && world.isVoter ? world.firstStartOf : undefined

@@ -27,26 +27,42 @@ export type PodStart =
       readonly do: 'start'
       readonly id: number
       /**
-       * If set, the member first deletes everything on the disk, and then records this version next
-       * to the data.
+       * If set, the member erases the disk before it starts. `version` identifies this request to
+       * erase. The member records it on the disk, so that a later start doesn't erase the disk
+       * again for the same request.
        */
       readonly wipe: { readonly version: string } | undefined
       /**
-       * If true, only the data is kept, because the identity and the configuration on the disk
-       * belong to another member.
+       * True if the disk is a copy of another member's disk. The member then keeps the data, but
+       * discards the other member's identity and configuration.
        */
       readonly isCopy: boolean
-      /** For copied data, the epoch after which the new ensemble begins. */
+      /**
+       * Set if the disk's data was copied from another ensemble. The new ensemble then uses only
+       * epochs above this number.
+       */
       readonly epoch: number | undefined
-      /** A marker to write next to the data, after which the disk no longer counts as a copy. */
+      /**
+       * The text to write to the file `conf/restored`. That file records that the member has taken
+       * over a restored disk, so that later starts treat the disk as the member's own.
+       */
       readonly restored: string | undefined
-      /** The uid to record next to the data. If it is undefined, the current value stays. */
+      /**
+       * The ZkCluster's uid, to be written to the file `conf/first-start-of`. The file records
+       * which ZkCluster this disk first started for (see `PodDisk.firstStartOf`). If the value is
+       * undefined, nothing is written.
+       */
       readonly firstStartOf: string | undefined
       readonly zooCfg: string
-      /** Whether to write the marker that allows a member with an empty disk to vote. */
+      /**
+       * Whether to write the file `initialize`, which allows a member with an empty disk to vote.
+       */
       readonly initialize: boolean
     }
-  /** The operator has to act first. Plan again when the mounted files have changed. */
+  /**
+   * The member can't start until the operator has updated the mounted ConfigMaps. Call
+   * `planPodStart` again when their files have changed.
+   */
   | { readonly do: 'wait'; readonly reason: string }
   | { readonly do: 'refuse'; readonly reason: string }
 
@@ -77,21 +93,22 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
       return start(world, id, { hasData: false, wipe: { version: found.version } })
     case 'clone':
     case 'abandoned': {
-      // All voters must choose the same epoch, so it is based on the cluster's creation time. A
-      // voter with a later epoch could not follow the leader.
+      // Derive the new epoch from the cluster's creation time, so that all voters choose the same
+      // epoch. If a voter chose a later epoch than the leader did, it couldn't follow that leader.
       const epoch = hasData ? epochAt(world.createdAt ?? 0, disk) : undefined
       return start(world, id, { hasData, copy: { epoch, hasVersion: found.is === 'clone' } })
     }
     case 'own': {
-      // During a migration, a new member first follows the old ensemble without being in its
-      // configuration. Its saved configuration doesn't list it then, so it can't start from that.
+      // During a migration, a new member first follows the old ensemble without being in that
+      // ensemble's configuration. A configuration that the member saved in that phase doesn't list
+      // the member, so don't start with it.
       const isShadow = isMigrating(world) && !listsVoter(membersOf(disk), id)
       return start(world, id, { hasData, savedCfg: isShadow ? undefined : disk.zooCfg })
     }
   }
 }
 
-/** What a member keeps of its disk. */
+/** Describes what a starting member keeps of its disk's content. */
 interface KeptState {
   readonly hasData: boolean
   readonly wipe?: { readonly version: string }
@@ -129,9 +146,9 @@ function start(
 }
 
 /**
- * Starts from a copy of another member's disk. The configuration on that disk is dropped, because
- * it names the members of the original ensemble. They may still be running, and this member would
- * vote in their elections.
+ * Plans how a member starts when its disk was restored from a copy of another member's disk. The
+ * copied configuration is dropped, because it names the members of the original ensemble. Those
+ * members may still be running, and this member must not vote in their elections.
  */
 function startRestored(world: PodWorld, disk: PodDisk, id: number): PodStart {
   const epoch = epochAt(world.nowSeconds, disk)
@@ -150,9 +167,9 @@ function epochAt(seconds: number, { epoch = 0 }: PodDisk): number {
 }
 
 /**
- * Returns a `version` line for zoo.cfg that is newer than any configuration in the copied data. The
- * transaction log of a copy still contains the reconfigurations of the original, with its host
- * names. With the newer version, members ignore those reconfigurations.
+ * Returns a `version` line for zoo.cfg, with a version that is newer than any configuration in the
+ * copied data. The copied transaction log still contains the original ensemble's reconfigs, which
+ * name that ensemble's hosts. The newer version makes members ignore those reconfigs.
  */
 function versionLine(epoch: number | undefined): string {
   return epoch === undefined ? '' : `version=${hexDigits(BigInt(epoch) << 32n)}\n`
@@ -167,26 +184,27 @@ function isVoterWithId(line: string, id: number): boolean {
 }
 
 /**
- * Whether this is the only voter of an ensemble whose data is deleted with the pod, so that no
- * other member could restore it.
+ * Whether the ensemble has a single voter, whose disk is deleted with its pod. In that case, no
+ * other member could restore the data.
  */
 function isAlone({ isEphemeral, members }: PodWorld): boolean {
   return isEphemeral && members.split('\n').filter(isVoter).length === 1
 }
 
 /**
- * Builds the pod's zoo.cfg. The settings come from the operator. The server list is the one that
- * this member has saved, or else the operator's. If the operator's list lacks this member, it is
- * added as an observer. That way, members that are still joining can never form a quorum among
- * themselves.
+ * Builds the pod's zoo.cfg from the operator's settings and a server list. A voter that has joined
+ * the ensemble uses the server list from its saved zoo.cfg (`kept`). Other members use the
+ * operator's list. If a member is missing from the operator's list, it adds itself as an observer.
+ * That way, members that are still joining can never form a quorum among themselves.
  */
 function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string {
   const lines = [world.zooCfg.trimEnd()]
   if (!world.isVoter) lines.push('peerType=observer')
   if (world.isPinned || shadowsAsObserver(world)) lines.push('observer.pinned=true')
   const own = kept === undefined ? [] : membershipOf(kept)
-  // Use the saved server list only for a voter that has joined the ensemble. On an observer, or on
-  // a member that hasn't joined yet, the saved list may be less up to date than the operator's.
+  // Use the server list from the saved zoo.cfg only if this member is a voter that has joined the
+  // ensemble. For any other member, the saved list may be older than the list that the operator
+  // provides.
   const isOwn = own.some(line => line.startsWith('dynamicConfigFile') || isVoterWithId(line, id))
   if (world.isVoter && isOwn) return `${[...lines, ...own].join('\n')}\n`
   const given = world.members.split('\n').filter(line => line.trim() !== '')
@@ -199,9 +217,10 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
 }
 
 /**
- * Whether a new member follows the old ensemble as an observer during a migration, which puts the
- * least load on that ensemble. With a single old voter, the new member must be a follower instead.
- * That voter needs the new member's acknowledgement for the reconfig that gives it a vote.
+ * Checks whether a new member follows the old ensemble as an observer during a migration. It
+ * normally does, because an observer puts the least load on the old ensemble. But an old ensemble
+ * with a single voter can't commit the reconfig that adds a second voter without the new member's
+ * ack. In that case, the new member must be a follower.
  */
 function shadowsAsObserver({ migrating, members }: PodWorld): boolean {
   return migrating !== undefined && members.split('\n').filter(isVoter).length > 1

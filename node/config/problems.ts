@@ -5,7 +5,10 @@
 export class ConfigError extends Error {
   readonly problems: readonly string[]
 
-  /** Warnings are included, because they may explain a problem: a missing key may be misspelt. */
+  /**
+   * The message includes the warnings, because they may explain a problem. For example, a key may
+   * be missing because it is misspelt.
+   */
   constructor(problems: readonly string[], warnings: readonly string[] = []) {
     super([...cut(problems), ...cut(warnings).map(each => `Also: ${each}`)].join('\n'))
     this.name = 'ConfigError'

@@ -37,9 +37,9 @@ export function parseProperties(text: string): Properties {
 
 interface LogicalLine {
   readonly line: string
-  /** The number of its first physical line, counting from 1. */
+  /** The line number in the file at which this logical line starts, counting from 1. */
   readonly number: number
-  /** The number of physical lines that it consists of. */
+  /** The number of lines in the file that this logical line spans. */
   readonly count: number
 }
 
@@ -53,13 +53,16 @@ export function commentIn(key: string, value: string): string | undefined {
   return `${key}: what follows ${sign} belongs to the value; comments need a line of their own`
 }
 
-/** Joins continuations; drops blank lines and comments. */
+/**
+ * Splits the text into logical lines. A line that ends with a backslash is joined with the next
+ * one. Blank lines and comments are dropped.
+ */
 function logicalLines(text: string): LogicalLine[] {
   const lines: LogicalLine[] = []
   const natural = text.split(/\r\n|\r|\n/)
   for (let i = 0; i < natural.length; i++) {
     let line = natural[i]!.replace(/^[ \t\f]+/, '')
-    // A comment never continues, even with a backslash at its end.
+    // A comment never continues on the next line, even if it ends with a backslash.
     if (line === '' || line.startsWith('#') || line.startsWith('!')) continue
     const number = i + 1
     const parts: string[] = []
@@ -101,7 +104,7 @@ function unescape(text: string, number: number, problems: string[]): string {
   })
 }
 
-/** The text with `hidden` in place of the values of secret keys. */
+/** Returns the text with the value of each secret key replaced by `hidden`. */
 export function redactProperties(
   text: string,
   isSecret: (key: string) => boolean,
@@ -124,8 +127,8 @@ export function printProperty(key: string, value: string): string {
 }
 
 /**
- * Puts a backslash before `special` characters, and writes everything except printable ASCII as an
- * escape such as `\u00e4`.
+ * Puts a backslash before each character that matches `special`. Characters other than printable
+ * ASCII become escapes such as `\u00e4`.
  */
 function escape(text: string, special: RegExp): string {
   return text

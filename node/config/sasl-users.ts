@@ -23,8 +23,8 @@ const SUBTREES_PREFIX = 'subtrees_'
 const DEFAULT_KEYTAB = '/etc/krb5.keytab'
 
 /**
- * The JAAS file of a member. Methods with a parameter `neededBy` take the key that needs the
- * section, to name it in error messages.
+ * The JAAS file of a member. Some methods have a parameter `neededBy`. It is the configuration key
+ * that requires the section, and appears in error messages.
  */
 export class SaslSections {
   /** The path of the file, or undefined if there is none. */
@@ -47,8 +47,9 @@ export class SaslSections {
   }
 
   /**
-   * Extracts the path from the property's value. Java also accepts a URL, and a second `=` as in
-   * `-Dname==path`, which means that no other file is read.
+   * Extracts the file path from the value of the system property `JAAS_KEY`. As in Java, the value
+   * may be a `file:` URL. It may also start with an extra `=`, as in `-Dname==path`, which tells
+   * Java to read no other JAAS file.
    */
   #pathOf(given: string): string {
     const path = given.replace(/^=/, '')
@@ -79,8 +80,8 @@ export class SaslSections {
   }
 
   /**
-   * Whether a section uses Kerberos. For any other login module, Apache ignores the class and only
-   * reads the options.
+   * Checks whether a section uses the Kerberos login module. For any other login module, Apache
+   * ignores the module's class name and reads only its options.
    */
   isKerberos(section: string): boolean {
     return this.#kerberosOptions(section) !== undefined
@@ -154,7 +155,8 @@ export class SaslSections {
       if (paths.some(path => pathFault(path) !== undefined)) {
         this.#problem(section, `${name}: expected paths between commas, such as "/a,/b/c"`)
       }
-      // Report an unknown user, because a typo would leave the intended user unconfined.
+      // Report a `subtrees_<name>` option for a user who doesn't exist. The name may be a typo, and
+      // the intended user would then have no subtree restriction at all.
       if (!options.has(USER_PREFIX + user)) {
         this.#problem(section, `${name}: expected ${USER_PREFIX}${user} beside it`)
       }

@@ -6,7 +6,9 @@ import { type Findings, shown } from './problems.ts'
 import { Secret } from './secret.ts'
 
 /**
- * The configured values as text, by their names in keys.ts. Keys of a family have their full names.
+ * The configured values as text, indexed by the key names in keys.ts. For a family of keys such as
+ * `superUser.N`, each value is stored under the name that was actually configured, such as
+ * `superUser.1`.
  */
 export type RawSettings = ReadonlyMap<string, string>
 
@@ -25,8 +27,8 @@ const FACTORS: Readonly<Record<Unit, number>> = {
 }
 
 /**
- * Reads tables of keys. A malformed value is reported in `findings` and read as the default, so
- * that one pass finds all problems.
+ * Reads the value of every key in a table of configuration keys. A malformed value is reported in
+ * `findings` and replaced by the default, so that one pass finds all problems.
  */
 export class SettingsReader {
   readonly #given: RawSettings
@@ -62,7 +64,7 @@ export class SettingsReader {
       case 'choice':
         return this.#choose(key.name, text, key, type.choices)
       case 'list':
-        // Parts between commas, trimmed, without empty ones.
+        // Split at commas, trim the parts, and drop the empty ones.
         return text
           .split(',')
           .map(part => part.trim())
@@ -130,7 +132,9 @@ export class SettingsReader {
     return Number(key.default)
   }
 
-  /** One of the choices, in the spelling of the table. */
+  /**
+   * Returns the choice that matches `text`, ignoring case. The result is spelled as in `choices`.
+   */
   #choose(name: string, text: string, key: Key, choices: readonly string[]): string {
     const found = choices.find(each => each.toLowerCase() === text.toLowerCase())
     if (found !== undefined) return found
@@ -140,8 +144,8 @@ export class SettingsReader {
   }
 
   /**
-   * Reads a listen address. An empty value, as a template may leave it, means loopback, because it
-   * must not open the port to other machines.
+   * Reads a listen address. A configuration template may leave the value empty by accident. That
+   * must not open the port to other machines, so an empty value means loopback.
    */
   #host(key: Key, text: string): string | undefined {
     if (this.#given.get(key.name) !== '') return text === '' ? undefined : text
@@ -217,7 +221,10 @@ function decode(text: string): number | undefined {
   return sign === '-' ? -value : value
 }
 
-/** Warns about configured keys that have no effect here, and refuses those that must not be set. */
+/**
+ * Checks the configured keys that zkcluster doesn't use. Each one causes a warning, or an error if
+ * the key must not be set.
+ */
 export function judgeUse(given: RawSettings, findings: Findings): void {
   for (const key of UNUSED_KEYS) {
     const value = given.get(key.name)

@@ -8,19 +8,22 @@ import { findKey, nearestKey } from './keys.ts'
 export const PROPERTY_PREFIX = 'zookeeper.'
 
 /**
- * The most unknown names for which we look for a similar known key. The search is slow, and a file
- * with more unknown names than this has bigger problems than typos.
+ * The maximum number of unknown names for which we look for a similar known key. The search is
+ * slow, and a file with more unknown names than this has bigger problems than typos.
  */
 const COMPARED_MAX = 100
 /**
- * Properties that every JVM has, such as `user.home`. They aren't compared with the known keys,
- * because that would delay each start.
+ * Matches properties that every JVM has, such as `user.home`. They aren't compared with the known
+ * keys, because that would slow down every start.
  */
 const OF_EVERY_JVM = /^(?:user|file|java\.io)\./
 
 export class UnreadKeys {
   readonly #nearest = new Map<string, Key | undefined>()
-  /** How many unknown names were beyond `COMPARED_MAX`, and got no warning. */
+  /**
+   * The number of unknown key names that got no warning, because `COMPARED_MAX` other unknown names
+   * had already been seen.
+   */
   #more = 0
 
   get more(): number {
@@ -28,7 +31,8 @@ export class UnreadKeys {
   }
 
   /**
-   * Whether this name may still get a warning. If there are too many already, it is only counted.
+   * Returns whether this unknown name may get a warning. Once `COMPARED_MAX` names have been seen,
+   * a new name is only counted.
    */
   takes(name: string): boolean {
     if (this.#nearest.has(name) || this.#nearest.size < COMPARED_MAX) return true

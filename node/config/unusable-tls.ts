@@ -1,6 +1,6 @@
 /**
- * Turns off the TLS ports that need a key store and have none. Apache starts without those ports,
- * and so does this member, because its other ports and its vote are still useful. A port that
+ * Turns off the TLS ports that need a key store and have none. Apache starts without those ports.
+ * This member does the same, because its other ports and its vote are still useful. A port that
  * requires TLS stays closed, and never falls back to plaintext.
  */
 import type { Config } from './config.ts'
@@ -30,8 +30,8 @@ export function withoutUnusableTls(config: Config, findings: Findings): Config {
 
 /**
  * Returns a message if the AdminServer lacks a key store or trust store that it needs. The
- * AdminServer uses the `ssl.quorum.*` stores, but has its own key for requiring client
- * certificates.
+ * AdminServer uses the `ssl.quorum.*` stores. It needs the trust store only if its own setting
+ * `admin.needClientAuth` is true.
  */
 function missingAdminStore({ admin, tls }: Config): string | undefined {
   if (tls.quorum.keyStore === undefined) {

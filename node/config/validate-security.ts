@@ -1,4 +1,7 @@
-/** Rules between keys about authentication, permissions and TLS. */
+/**
+ * Checks that the configuration keys for authentication, permissions and TLS are consistent with
+ * each other.
+ */
 import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import { hasProvider } from './build-security.ts'
 import type { Config } from './config.ts'
@@ -102,8 +105,8 @@ function enforcedSchemes(config: Config, read: ParsedSettings, findings: Finding
     if (available.has(scheme) || scheme === 'super') continue
     if (scheme === 'sasl') {
       const expected = `expected -D${JAAS_KEY}=<path of a JAAS file with a section Server>`
-      // Only warn in this case, because Apache starts if it has a provider for the scheme, and the
-      // member can still vote.
+      // If the SASL provider is enabled but the JAAS file is missing, only warn. Apache starts with
+      // such a configuration, and the member can still vote.
       if (read.auth.sasl.isRequired || hasProvider(config.auth, 'SASL')) {
         findings.warn(`clients that need SASL are refused: ${expected}`)
       } else findings.problem(`enforce.auth.schemes names sasl: ${expected}`)

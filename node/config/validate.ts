@@ -128,7 +128,8 @@ function keysOfEnsemblesCount({ config, given, findings }: Facts): void {
 function someVoterExists({ config, ensemble, findings }: Facts): void {
   const voters = votersOf(ensemble.membership).length
   const observers = ensemble.membership.members.length - voters
-  // Lines that could not be read have been reported already.
+  // If an error has already been reported, server lines may exist that couldn't be parsed. Don't
+  // also report them as missing.
   const areLinesRead = findings.problems.length === 0
   if (!config.features.standaloneEnabled && voters === 0 && areLinesRead) {
     findings.problem(
@@ -154,7 +155,8 @@ function quorumLimitsAreSet({ config, given, findings }: Facts): void {
     const text = given.get(key)
     const valid = 'expected a number of ticks, 1 or more'
     if (text === undefined) findings.problem(`${key} is missing: ${valid}`)
-    // A value other than 0 was unreadable, which has already been reported.
+    // `ticks` is also 0 if the text couldn't be parsed, but that error has already been reported.
+    // So report a problem only if the text really says 0.
     else if (/^[+-]?0+$/.test(text)) findings.problem(`${key}=${text}: ${valid}`)
   }
 }
@@ -187,8 +189,8 @@ function roleIsTheLines({ config, read, given, findings }: Facts): void {
 const SERVER_ID_MAX = 255
 const SERVER_ID_MAX_EXTENDED = 254
 /**
- * The largest server id with TTL znodes in the format of 3.5.3, where the owner's top bit marks a
- * TTL.
+ * The largest server id if TTL znodes use the format of Apache 3.5.3. In that format, the top bit
+ * of `ephemeralOwner` marks a TTL znode.
  */
 const SERVER_ID_MAX_353 = 127
 
@@ -263,8 +265,8 @@ function oracleIsKnown({ config, ensemble, findings }: Facts): void {
   const path = config.quorum?.oraclePath
   if (path === undefined) return
   if (ensemble.membership.groups.length > 0) {
-    // Refuse this combination, because Apache would silently use a simple majority and ignore the
-    // groups.
+    // Refuse `oraclePath` together with `group` lines, because Apache would silently use a simple
+    // majority and ignore the groups.
     findings.problem(`oraclePath=${path} with group lines: expected one or the other`)
     return
   }
@@ -353,8 +355,8 @@ function dashboardHasPort({ read, findings }: Facts): void {
 }
 
 /**
- * Requires a login on the dashboard's own port, which is meant for more people than the
- * AdminServer's.
+ * Checks that a login is configured if the dashboard has its own port. A separate port is meant to
+ * open the dashboard to people who can't reach the AdminServer.
  */
 function dashboardPortHasLogin({ config, findings }: Facts): void {
   const { port, credentials } = config.admin.dashboard ?? {}
@@ -366,8 +368,8 @@ function dashboardPortHasLogin({ config, findings }: Facts): void {
 }
 
 function someClientMayConnect({ config, ensemble, findings }: Facts): void {
-  // Skip this warning if there is already a problem, because that problem may be an unreadable
-  // client port.
+  // Warn about a missing client port only if the configuration has no errors so far. After an
+  // error, the port may look missing merely because its value couldn't be parsed.
   const isKnown = findings.problems.length === 0
   if (isKnown && config.client.plain === undefined && config.client.secure === undefined) {
     const { serverId } = ensemble
@@ -393,10 +395,11 @@ function dataIsSafe({ config, findings }: Facts): void {
 }
 
 /**
- * Returns the client address when this member's `server.N` line names one (`line`). `fromKeys`, the
- * address from the keys in zoo.cfg, must be the same, or be the wildcard with the same port. If one
- * of the two is a host name, a difference only causes a warning, because names are not resolved
- * here and both may mean the same address.
+ * Returns the client address of a member whose `server.N` line includes one. `line` is the address
+ * in that line. `fromKeys` is the address from keys such as `clientPort` and `clientPortAddress`.
+ * It must equal `line`, or be the wildcard address with the same port. If only the hosts differ and
+ * one of them is a name, this function merely warns. It doesn't resolve names, so both hosts may
+ * mean the same address.
  */
 export function resolveClientAddress(
   portKey: string,

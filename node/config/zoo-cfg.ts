@@ -37,9 +37,10 @@ export interface ConfigInput {
 }
 
 /**
- * Reads a configuration by the rules of Apache's `QuorumPeerConfig`. Throws only ConfigError,
- * which lists all problems at once. Unusual settings that work are in `warnings` of the result.
- * `findings` may hold what the caller has found before.
+ * Reads a configuration by the rules of Apache's `QuorumPeerConfig`. The only error that it throws
+ * is ConfigError, which lists all problems at once. Settings that are unusual but usable are
+ * reported in the result's `warnings`. The caller can pass in earlier problems and warnings as
+ * `findings`.
  */
 export function parseZooCfg(input: ConfigInput, findings: Findings = new Findings()): Config {
   const file = parseProperties(input.text)
@@ -100,9 +101,10 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
 }
 
 /**
- * Whether this is an ensemble. That is the case with more than one voter, or with one voter if
- * standalone mode is disabled. One voter with observers also counts if it comes from a dynamic
- * configuration, because `zk recover` may leave that. Apache refuses such a configuration.
+ * Checks whether the configuration describes an ensemble. It does if it has more than one voter, or
+ * if it has one voter and standalone mode is disabled. A dynamic configuration with one voter and
+ * some observers also counts, because `zk recover` can produce it. Apache refuses such a
+ * configuration.
  */
 function isDistributed({ membership }: ConfiguredEnsemble, standaloneEnabled: boolean): boolean {
   const voters = votersOf(membership).length
@@ -111,8 +113,8 @@ function isDistributed({ membership }: ConfiguredEnsemble, standaloneEnabled: bo
 }
 
 /**
- * Returns a client address. The address in this member's `server.N` line takes precedence over the
- * keys, which must not contradict it.
+ * Returns the address of the client port or of the secure client port. An address in this member's
+ * `server.N` line takes precedence. Keys such as `clientPort` must not contradict that line.
  */
 function clientAddress(
   portKey: 'clientPort' | 'secureClientPort',
@@ -126,9 +128,9 @@ function clientAddress(
   const own = memberOf(ensemble.membership, ensemble.serverId)
   const line = portKey === 'clientPort' ? own?.clientAddress : own?.secureClientAddress
   if (line === undefined) return fromKeys
-  // Ignore the keys if the membership comes from the data directory, because a reconfig may have
-  // changed the address since zoo.cfg was written. A reconfig removes the outdated keys only if
-  // zoo.cfg is writable.
+  // If the membership comes from the data directory, ignore the port and address keys in zoo.cfg.
+  // They may be outdated, because a reconfig can change the address, but can't remove those keys
+  // from a read-only zoo.cfg.
   if (ensemble.isKept) return line
   return resolveClientAddress(portKey, fromKeys, line, ensemble.serverId, findings)
 }

@@ -10,13 +10,13 @@ import { meanOf } from './samples.ts'
 export type Reports = ReadonlyMap<PeerId, DelayReport>
 
 /**
- * CPU delays below this are ignored. Ordinary load also makes a member's timers late, and a leader
- * is always busier than its followers. Any other member would be just as busy once it leads, so
- * only delays that ordinary load doesn't cause are counted.
+ * A member's CPU delay, which is measured by how late its timers fire, is ignored below this value.
+ * Ordinary load can cause such small delays. They are no reason to change the leader, because a
+ * leader is always busier than its followers, and its successor would be just as busy.
  */
 const CPU_COUNTS_FROM_MS = 300
 /**
- * Jitter below this is ignored. A link that loses a tenth of its packets has more jitter than this,
+ * Jitter below this value is ignored. A link that loses a tenth of its packets still exceeds it,
  * because each retransmission takes 200 ms.
  */
 const JITTER_COUNTS_FROM_MS = 50
@@ -27,20 +27,22 @@ const JITTER_COUNTS_FROM_MS = 50
 const GAIN_LEAST_MS = 20
 
 export interface Link {
-  /** The round trip when nothing is lost and neither process waits. */
+  /**
+   * The link's base round-trip time, without packet loss and without waiting for either process.
+   */
   readonly distanceMs: number
   /**
-   * The time that lost or queued packets add to the mean round trip. It is 0 if that time is too
+   * The time that packet loss and queueing add to the mean round trip. It is 0 if that time is too
    * small to matter.
    */
   readonly jitterMs: number
-  /** Neither member hears the other. */
+  /** True if at least one of the two members reports that it doesn't hear the other. */
   readonly isSilent: boolean
 }
 
 /**
- * Returns how long a packet waits for the member's process to get to it. Returns 0 if ordinary load
- * explains the delay.
+ * Returns how long an incoming packet waits until the member's process handles it. Returns 0 if the
+ * delay is small enough to come from ordinary load.
  */
 export function cpuDelayMs(reports: Reports, id: PeerId): number {
   const cpuMs = reports.get(id)?.cpuMs ?? 0
@@ -48,8 +50,8 @@ export function cpuDelayMs(reports: Reports, id: PeerId): number {
 }
 
 /**
- * How long the member's disk takes for a write. The time that its process needs to notice the end
- * of the write is subtracted.
+ * Returns how long a write to the member's disk takes. This excludes the time that the member's
+ * process needs to notice that the write has finished.
  */
 export function diskDelayMs(reports: Reports, id: PeerId): number {
   const { cpuMs = 0, diskMs = 0 } = reports.get(id) ?? {}
@@ -57,9 +59,9 @@ export function diskDelayMs(reports: Reports, id: PeerId): number {
 }
 
 /**
- * Whether the member's own traffic, such as a snapshot or many writes, may cause the queues on its
- * links. Any other member in its place would have the same traffic, so the member isn't blamed for
- * those queues.
+ * Checks whether the member has so much traffic, such as a snapshot transfer or many writes, that
+ * this may explain delays on its links. The member isn't blamed for those delays, because any other
+ * member in the same role would have the same traffic.
  */
 export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
   return reports.get(id)?.hasHeavyTraffic === true
@@ -73,9 +75,9 @@ export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | unde
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
   if (sides.length === 0) return undefined
   const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
-  // Subtract the time that packets wait for the processes at both ends. That wait is about as long
-  // as the delay of the processes' timers. We subtract twice that delay, because it is only a rough
-  // average.
+  // A round trip includes the time that packets wait for the process at each end. That time isn't
+  // the link's fault, so subtract it. We estimate it from `cpuMs`, the average lateness of each
+  // process's timers. The estimate is doubled, because `cpuMs` is only a rough average.
   const waitedMs = 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
   const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs
   return {
@@ -96,8 +98,8 @@ export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolea
 }
 
 /**
- * The time until a quorum has logged a write that `leader` proposes. It is infinite if no quorum is
- * known to reach that member.
+ * Returns how long it takes until a quorum has logged a write that `leader` proposes. The result is
+ * infinite if the members that are known to reach `leader` don't form a quorum.
  */
 export function writeMsUnder(
   leader: PeerId,

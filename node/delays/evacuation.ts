@@ -8,23 +8,29 @@ import type { DelayFinding } from '../../lib/wire/slow-members.ts'
  */
 const ROUND_PERCENTAGES = [25, 50, 100]
 /**
- * The pause before each round, including the first, so that a member that recovers soon keeps its
- * clients.
+ * The pause before each round of disconnections. The first round is delayed too, so that a member
+ * that recovers soon keeps its clients.
  */
 const ROUND_EVERY_MS = 6000
 /**
- * The pause after the last round before clients are sent away again. Clients that know no other
- * member come back, and must not be disconnected over and over.
+ * After all clients have been disconnected, the member waits this long before it disconnects
+ * clients again. A client that has only this member's address reconnects to it, and must not be
+ * disconnected over and over.
  */
 const REPEAT_AFTER_MS = 600_000
 
 export class Evacuation {
   #round = 0
-  /** When the next round is due. Undefined while this member isn't slow. */
+  /**
+   * When the next batch of clients is to be disconnected. Undefined while this member isn't slow.
+   */
   #dueAtMs: number | undefined = undefined
   #restsUntilMs = Number.NEGATIVE_INFINITY
 
-  /** Returns the percentage of the clients to disconnect now, if any. */
+  /**
+   * Returns the percentage of the clients to disconnect now, or undefined if none should be
+   * disconnected.
+   */
   next(isSlow: boolean, nowMs: number): number | undefined {
     this.#dueAtMs = isSlow ? (this.#dueAtMs ?? nowMs + ROUND_EVERY_MS) : undefined
     if (this.#dueAtMs === undefined || nowMs < Math.max(this.#dueAtMs, this.#restsUntilMs)) {
@@ -38,7 +44,7 @@ export class Evacuation {
   }
 }
 
-/** Whether the member is slow, while the leader and most voters are not. */
+/** Checks whether this member has a slow CPU or network, while the leader and most voters don't. */
 export function isSlowerThanOthers(
   me: PeerId,
   leader: PeerId,

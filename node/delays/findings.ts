@@ -54,7 +54,10 @@ function cutLinks(
   )
 }
 
-/** Whether the ensemble's own traffic explains a finding about a member's network or a link. */
+/**
+ * Whether the ensemble's own heavy traffic explains why a member's network or a link was found to
+ * be slow.
+ */
 function isCausedByTraffic(reports: Reports, { kind, member, others }: DelayFinding): boolean {
   const isFar = others.some(
     other => (linkBetween(reports, member, other)?.distanceMs ?? 0) > DISTANCE_MOST_MS,
@@ -70,9 +73,9 @@ interface MeasuredLink {
 }
 
 /**
- * Returns the links whose measurements say something about the network. Links to silent members are
- * left out, because those members are already shown as down. So are links to members that are short
- * of CPU, because all their links look slow.
+ * Returns the links whose measurements say something about the network. It leaves out links to
+ * silent members, because those members are already shown as down. It also leaves out links to
+ * members that are short of CPU, because all their links look slow.
  */
 function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
   const running = ids.filter(id => cpuDelayMs(reports, id) === 0)

@@ -1,13 +1,14 @@
 /**
- * Distinguishes lasting conditions from brief ones. Each condition has a time counter, its credit,
- * which grows while the condition is true and shrinks while it is false. So a problem that goes
- * away for a moment doesn't have to start again from zero.
+ * Distinguishes lasting conditions from brief ones. Each condition has a time counter, called its
+ * credit. The credit grows while the condition is true and shrinks while it is false. So the count
+ * doesn't restart from zero when a problem goes away for a moment.
  */
 import { WINDOW_MS } from './link-meter.ts'
 
 /**
- * How long a condition must hold to count as lasting. A single pause distorts the averages for one
- * averaging window. Requiring two windows keeps such a pause from counting.
+ * How long a condition must be true before it counts as lasting. A single pause distorts the
+ * measured averages for WINDOW_MS. This limit is twice as long, so that one pause doesn't count as
+ * a lasting problem.
  */
 const LASTS_FROM_MS = 2 * WINDOW_MS
 /** A condition that has ended is forgotten after this time at the latest. */
@@ -24,13 +25,18 @@ export class Lasting<T> {
   #tracked: ReadonlyMap<string, Tracked<T>> = new Map()
   #updatedAtMs = 0
 
-  /** The conditions that have lasted, each with its newest value. */
+  /**
+   * The conditions that have been true long enough to count as lasting, each with its newest value.
+   */
   get lasting(): ReadonlyMap<string, T> {
     const lasting = [...this.#tracked].filter(([, { lasts }]) => lasts)
     return new Map(lasting.map(([key, { value }]) => [key, value]))
   }
 
-  /** The lasting conditions that aren't about to be forgotten. */
+  /**
+   * The lasting conditions whose time counter (`creditMs`) is still at least LASTS_FROM_MS. The
+   * other lasting conditions have been false for a while, and may soon be forgotten.
+   */
   get confirmed(): readonly T[] {
     const confirmed = [...this.#tracked.values()].filter(
       ({ creditMs }) => creditMs >= LASTS_FROM_MS,
@@ -39,8 +45,9 @@ export class Lasting<T> {
   }
 
   /**
-   * Updates the credit of every condition for the time that has passed. `holding` contains the
-   * conditions that are true at this moment.
+   * Updates the time counter (`creditMs`) of each condition. `holding` contains the conditions that
+   * are true now. Their counters grow by the time since the last call, and the counters of all
+   * other conditions shrink by that time.
    */
   update(holding: ReadonlyMap<string, T>, nowMs: number): void {
     const elapsedMs = nowMs - this.#updatedAtMs

@@ -2,10 +2,13 @@
 import type { LinkReport } from '../../lib/wire/delay-frame.ts'
 import { meanOf, Samples } from './samples.ts'
 
-/** The time over which all means are taken. */
+/** The period over which round trips and other delays are averaged. */
 export const WINDOW_MS = 6000
 const DISTANCE_WINDOW_MS = 60_000
-/** The most unanswered pings that are remembered. Beyond that, the oldest is forgotten. */
+/**
+ * The maximum number of unanswered pings to remember. If there are more, the oldest one is
+ * forgotten.
+ */
 const UNANSWERED_MAX = 30
 
 export class LinkMeter {
@@ -26,7 +29,7 @@ export class LinkMeter {
 
   /**
    * Records the answer to a ping. If earlier pings are still unanswered, they were lost when the
-   * connection was replaced. They are treated as if their answers had arrived now.
+   * connection was replaced. They are treated as if they had been answered now.
    */
   answered(sequence: number, nowMs: number): void {
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
@@ -37,16 +40,16 @@ export class LinkMeter {
   }
 
   /**
-   * Sets the link's distance, its latency without any queueing, to the shortest recent round trip.
-   * During heavy traffic the distance is never raised, because a queue that never empties would be
-   * mistaken for a longer distance.
+   * Updates the link's "distance", which is its round-trip time without any queueing. The distance
+   * is the shortest recent round trip. During heavy traffic it can only go down, because a queue
+   * that never empties would otherwise be mistaken for a longer distance.
    */
   updateDistance(hasHeavyTraffic: boolean): void {
     const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))
     this.#leastMs = hasHeavyTraffic ? Math.min(this.#leastMs, leastMs) : leastMs
   }
 
-  /** The current figures of the link. Undefined before the first answer. */
+  /** Returns the link's current measurements, or undefined if no ping has been answered yet. */
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
     if (!Number.isFinite(this.#leastMs)) return undefined
     const recent = this.#roundTrips.since(nowMs - WINDOW_MS)

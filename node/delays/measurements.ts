@@ -1,6 +1,7 @@
 /**
- * Measures this member's own delays and its links, and keeps what the other members report
- * (decision 20). Voters ping each other, and an observer pings its leader.
+ * Measures this member's CPU and disk delays, and the round trips to other members. It also stores
+ * the measurements that the other members report (decision 20). Voters ping each other, and an
+ * observer pings its leader.
  */
 import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -18,14 +19,15 @@ const REPORT_KEPT_MS = 30_000
 /** A missing election connection is opened again after this many pings. */
 const REOPEN_EVERY = 5
 /**
- * Traffic at this rate or above can saturate a slow link. Packet loss isn't mistaken for heavy
- * traffic, because TCP can't reach this rate on a link that loses enough packets to be reported.
+ * Traffic at this rate or above counts as heavy, because it can saturate a slow link. Heavy traffic
+ * excuses delays on a link, but it can't hide serious packet loss. On a link that loses enough
+ * packets to be reported, TCP doesn't reach this rate.
  */
 const HEAVY_BYTES_PER_SECOND = 250_000
-/** Larger than any ensemble. */
+/** The maximum number of members to track. No real ensemble has this many. */
 const PEERS_MAX = 1024
 
-/** What the measurements need of the network between members. */
+/** The network operations that are needed to measure the links between members. */
 export interface DelayNetwork {
   /**
    * Sends a frame on the election connection. The frame is dropped if there is no connection, or if
@@ -35,8 +37,8 @@ export interface DelayNetwork {
   /** Opens the election connection if there is none. A failure isn't logged. */
   keepOpen(to: PeerId): void
   /**
-   * Turns the answering of port checks on or off. While it is on and this member isn't the leader,
-   * the quorum port accepts connections and closes them at once.
+   * Sets whether other members can test this member's quorum port with `checkPort`. While this is
+   * on and this member isn't the leader, the port accepts connections and closes them at once.
    */
   answerChecks(isOn: boolean): void
   /** Tries to connect to a member's quorum port. `done` is never called synchronously. */
@@ -68,7 +70,10 @@ export class Measurements {
    * A member must show this again on each new connection.
    */
   readonly #readers = new Set<PeerId>()
-  /** Members that run Apache or an earlier version. */
+  /**
+   * Members that don't understand delay frames, because they run Apache or an earlier zkcluster
+   * version.
+   */
   readonly #unable = new Set<PeerId>()
   readonly #lateness = new Samples(WINDOW_MS)
   readonly #logWrites = new Samples(WINDOW_MS)
@@ -114,8 +119,8 @@ export class Measurements {
   }
 
   /**
-   * Forgets that the member reads delay frames, because a new connection may lead to another
-   * process.
+   * Forgets whether the member understands delay frames, because the new connection may lead to a
+   * different process.
    */
   onPeerUp(id: PeerId): void {
     this.#readers.delete(id)
@@ -147,7 +152,8 @@ export class Measurements {
   }
 
   /**
-   * Pings the other members. Call this every `PING_EVERY_MS`. `lateMs` says how late the call is.
+   * Pings the other members. Call this from a timer every `PING_EVERY_MS`. `lateMs` says how much
+   * later than planned the timer fired.
    */
   ping({ hasYielded, leader, voters }: Place, lateMs: number, nowMs: number): void {
     const isVoter = voters.includes(this.#me)
@@ -189,8 +195,9 @@ export class Measurements {
   #checkPort(id: PeerId, leader: PeerId, nowMs: number): void {
     const { heard, meter, port } = this.#peer(id)
     if (id === leader) port.confirm()
-    // Test the port only over a fast link. On a slow link the test would fail too, and that problem
-    // is already reported as a slow link.
+    // Check the member's quorum port only if the link to it is fast. On a slow link the check could
+    // time out although the port is open, and a slow link is already reported as a problem of its
+    // own.
     const isHeard = heard !== undefined && (meter.read(nowMs)?.meanMs ?? 0) < PING_EVERY_MS / 2
     if (id === leader || !isHeard || !heard.report.answersChecks) return
     port.run(nowMs, done => this.#network.checkPort(id, done))

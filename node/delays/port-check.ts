@@ -15,7 +15,10 @@ export class PortCheck {
     return this.#failures >= FAILURES_LEAST
   }
 
-  /** Calls `check` if a test is due. A failed test is repeated at once, until the result is sure. */
+  /**
+   * Calls `check` if the port is due for a test. A failed test is repeated without a pause, until a
+   * test succeeds or the port has failed often enough to count as closed.
+   */
   run(nowMs: number, check: (done: (isOpen: boolean) => void) => void): void {
     if (nowMs < this.#dueAtMs) return
     this.#dueAtMs = Number.POSITIVE_INFINITY

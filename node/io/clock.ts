@@ -52,9 +52,10 @@ function nextRound(callback: () => void): void {
 const forRoundEnd: (() => void)[] = []
 
 /**
- * Runs all callbacks of one round of the event loop from a single `setImmediate`. If these
- * callbacks schedule more callbacks, those run in the same round. An example is the acknowledgement
- * that follows a write to the transaction log.
+ * Schedules a callback for the end of the current iteration of the event loop. All these callbacks
+ * run from a single `setImmediate`. If one of them schedules another callback, that one runs in the
+ * same iteration too. For example, a write to the transaction log and its acknowledgement can then
+ * happen in one iteration.
  */
 function soon(callback: () => void): void {
   if (forRoundEnd.push(callback) === 1) setImmediate(endRound)

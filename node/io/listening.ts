@@ -16,7 +16,9 @@ import { EXIT_ADMIN, EXIT_UNEXPECTED } from './process/exit-codes.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
 
-/** How many port numbers a member of a trial ensemble tries in order to find a free port. */
+/**
+ * How many ports a member tries in order to find a free one, if it was started with `npm start`.
+ */
 const LAPTOP_PORTS = 100
 const BIND_RETRY_MS = 1000
 
@@ -56,8 +58,8 @@ export async function listenToHttp(
 }
 
 /**
- * Ends the process if another process has the metrics port. Otherwise the member would notice that
- * only after it has joined its ensemble, and would join the ensemble and leave it again at every
+ * Exits if another process is using the metrics port. Without this early check, the member would
+ * notice the conflict only after joining its ensemble. It would then join and leave again at every
  * restart.
  */
 export async function checkMetricsPort({ config, isLaptop, log }: OpenMember): Promise<void> {
@@ -77,8 +79,8 @@ function endWithoutMetrics(port: number, error: unknown, log: Log): never {
 }
 
 /**
- * Loads the exporter only if configured, since it takes longer to load than everything else in this
- * file.
+ * Starts the Prometheus endpoints. The exporter is imported here, when it is needed, because it
+ * takes longer to load than everything else in this file.
  */
 async function startMetrics(member: OpenMember): Promise<readonly RunningServer[]> {
   const { config, isLaptop, server, security, log } = member
@@ -185,7 +187,8 @@ async function startAdmin(
     return running
   } catch (error) {
     const facts = { port: admin.address.port, error: String(error) }
-    // A member of an ensemble can run without its AdminServer, unless health probes need it.
+    // A member of an ensemble can run without its AdminServer. The exception is a member in one of
+    // the operator's pods, whose health probes need it.
     if (quorum !== undefined && pod === undefined) {
       log.warn('the AdminServer cannot start, the member runs without it', facts)
       return undefined
@@ -218,7 +221,10 @@ async function startDashboard(
   }
 }
 
-/** The dashboard's own port has the same settings as that of the AdminServer. */
+/**
+ * Returns the address and settings for an HTTP port. The AdminServer's port and the dashboard's
+ * separate port use the same settings.
+ */
 function adminAddress({ config, security }: OpenMember, port: number): GatewayAddress {
   const { address, idleTimeoutMs, forceHttps } = config.admin
   return { ...address, port, idleTimeoutMs, tls: security.admin, isPlaintextAllowed: !forceHttps }

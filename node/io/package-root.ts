@@ -1,6 +1,6 @@
 /**
- * A path below the folder of package.json. Both this file and the bundles are two levels below that
- * folder.
+ * Resolves a path relative to the folder that contains package.json. This works both from source
+ * and from the bundles, because both are two levels below that folder.
  */
 export function inPackage(path: string): URL {
   return new URL(`../../${path}`, import.meta.url)

@@ -67,10 +67,11 @@ import type { MemberSecurity } from './tls/member-tls.ts'
 const PROTOCOL_VERSION = '3.9.6'
 
 /**
- * How long a stopping pod stays up after closing its ports. Clients reconnect at once, while
- * kube-proxy still sends some of them to the stopping pod. As long as the pod exists, their
- * connections are refused, so they try again. Once the pod is gone, they would get no answer at
- * all, and a client that knows only the Service's address would wait for its whole session timeout.
+ * How long a stopping pod stays up after closing its ports. Its clients reconnect at once, and
+ * kube-proxy still routes some of them to the stopping pod. While the pod exists, these connections
+ * are refused, so the clients try again. If the pod were already gone, they would get no answer at
+ * all. A client that knows only the Service's address would then wait for its whole session
+ * timeout.
  */
 const POD_STAYS_MS = 3000
 
@@ -100,13 +101,14 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     process.once('exit', code => (process.exitCode = code || EXIT_RESTART))
     stop()
   })
-  // Handle these signals so that they do no harm. Administrators send SIGQUIT (`kill -3`) to make a
-  // Java server print its threads, and expect the server to continue. Without a handler for
+  // Handle SIGQUIT and SIGUSR1, so that they do no harm. Administrators send SIGQUIT (`kill -3`) to
+  // make a Java server print its threads, and expect the server to continue. Without a handler for
   // SIGUSR1, Node.js would open its debugger to every user of this machine.
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {
     process.on(signal, () => log.info('alive', { ...process.memoryUsage() }))
   }
-  // The members of `npm start` stop when that process ends, for whatever reason.
+  // A member that was launched by `npm start` stops when that parent process ends, for whatever
+  // reason.
   process.once('disconnect', () => stop())
   for (const memory of memoryOfProcess()) watchMemory(memory, systemTimers, log)
   const locks = new DirectoryLocks()
@@ -185,15 +187,15 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       log.error('the member cannot recover', { error: error.message })
       process.exit(EXIT_DATA_DIR)
     }
-    // In a cloud, a member's configured address or name often doesn't belong to any interface of
-    // its own machine.
+    // Give advice if the address isn't one of this machine's. That is common in a cloud, where a
+    // member's configured address or name often doesn't belong to any local interface.
     const isForeign = isSystemError(error) && FOREIGN.has(error.code ?? '')
     const advice = isForeign ? 'quorumListenOnAllIPs=true listens on what there is' : undefined
     log.error('the election port cannot be bound', { error: String(error), advice })
     process.exit(EXIT_ELECTION_PORT)
   }
-  // Start HTTP after the client ports, because it takes longer to load than everything that clients
-  // need.
+  // Start the HTTP servers after the client ports are open. Loading the HTTP code takes longer than
+  // loading everything that clients need, so it would keep clients waiting.
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))
   const listeners: Listeners = { clients, secureClients, ...http }
   audit.record({ operation: 'serverStart', result: 'success' })
@@ -280,12 +282,13 @@ function podFacts(
 }
 
 /**
- * How often a new member in a migration asks the old members to connect to it, which shows that
- * they can reach it. An old member logs a warning for each attempt that fails.
+ * During a migration, a new member asks the old members to connect to it, in order to test whether
+ * they can reach it. This is the interval between those requests. An old member logs a warning each
+ * time it fails to connect.
  */
 const ASK_TO_CALL_MS = 10_000
 
-/** Limits of the audit log, from Apache's example. */
+/** The size and number of audit log files, as in Apache's example configuration. */
 const AUDIT_FILE_BYTES_MAX = 10_000_000
 const AUDIT_FILES_KEPT = 10
 
@@ -351,12 +354,16 @@ function oracleOf({ quorum, tickTimeMs }: Config): () => Promise<boolean> {
   return fileOracle(quorum.oraclePath, systemTimers, tickTimeMs / 2)
 }
 
-/** A digest of the sources. tools/bundle.ts defines it, so it is missing when they run directly. */
+/**
+ * A hash of the source code. tools/bundle.ts defines this constant, so it doesn't exist when the
+ * sources are run without bundling.
+ */
 declare const ZKCLUSTER_BUILD: string | undefined
 
 /**
- * `3.9.6-zkcluster-0.3.0-<build>, built on yyyy-MM-dd HH:mm UTC`. Monitoring tools parse this
- * format, and some allow only letters, digits, dots and hyphens before the comma.
+ * Returns the version in the format `3.9.6-zkcluster-0.3.0-<build>, built on yyyy-MM-dd HH:mm UTC`.
+ * Monitoring tools parse this format, and some allow only letters, digits, dots and hyphens before
+ * the comma.
  */
 function versionText(version: string): string {
   const built = statSync(fileURLToPath(import.meta.url)).mtime.toISOString()
@@ -370,7 +377,8 @@ function isSystemError(error: unknown): error is NodeJS.ErrnoException {
 
 function announce({ isLaptop, config, server, log }: OpenMember, listeners: Listeners): void {
   const port = listeners.clients?.port
-  // A member of an ensemble logs later that it serves, once it has a role.
+  // A member of an ensemble can't serve clients until it has a role. So it logs `listening` now,
+  // and `serving` later.
   log.info(config.quorum === undefined ? 'serving' : 'listening', {
     clientPort: port,
     secureClientPort: listeners.secureClients?.port,

@@ -141,12 +141,18 @@ function parseOrExplain() {
   }
 }
 
-/** Whether the arguments are the official image's default command, which needs no other program. */
+/**
+ * Checks whether the arguments are `zkServer.sh start-foreground`, the official image's default
+ * command. zkcluster handles that command itself, instead of running a script.
+ */
 function isStartScript([script, command = 'start-foreground']: readonly string[]): boolean {
   return script === 'zkServer.sh' && command === 'start-foreground'
 }
 
-/** Refuses a script that `runIfProgram` couldn't find, instead of reading it as a zoo.cfg. */
+/**
+ * Throws if the first argument is a shell script that `runIfProgram` couldn't find. Otherwise the
+ * script would be mistaken for a zoo.cfg.
+ */
 function noOtherScript(words: readonly string[]): void {
   const [script = ''] = words
   if (!script.endsWith('.sh') || isStartScript(words)) return

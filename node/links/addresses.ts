@@ -19,15 +19,18 @@ export type Addresses = readonly HostPort[]
  */
 const NAMED_MAX = 8
 
-/** `host:port|host:port...`, as in an initial message. */
+/**
+ * Formats the addresses as `host:port|host:port...`, as in the first message of an election
+ * connection.
+ */
 export function printAddresses(addresses: Addresses): string {
   return addresses.map(printHostPort).join('|')
 }
 
 /**
- * Parses the addresses that a member names in its initial message. `from` is the address that the
- * message came from. Wildcards are ignored, and so are loopback addresses if the message came from
- * another machine.
+ * Parses the addresses that a member lists in the first message of an election connection. `from`
+ * is the address that the message came from. Wildcard addresses are ignored. Loopback addresses are
+ * ignored if the message came from another machine.
  */
 export function parseAddresses(text: string, from: string): Addresses {
   const isNear = isLoopback(from.replace(/^::ffff:/, ''))

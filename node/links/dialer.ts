@@ -20,13 +20,19 @@ import type { Failure, Lookup, Target, Transport } from './ports.ts'
 export interface DialerOptions {
   readonly resolve: Lookup
   readonly timers: Timers
-  /** The time limit for connecting. The handshakes then get the same time again. */
+  /**
+   * The time limit for opening a TCP connection. The handshakes that follow have a separate limit
+   * of the same length.
+   */
   readonly connectTimeoutMs: number
   readonly multiAddress: QuorumConfig['multiAddress']
 }
 
 export interface DialRequest<Socket> {
-  /** The member's addresses in each known configuration. The most likely ones come first. */
+  /**
+   * The member's addresses, with one list for each known configuration. The list that is most
+   * likely to be current comes first.
+   */
   readonly candidates: readonly Addresses[]
   readonly transport: Transport<Socket>
   /** Replaces the configured limit for connecting. */
@@ -41,9 +47,9 @@ export interface DialRequest<Socket> {
  * retries, because the kernel waits longer and longer between them.
  */
 const RETRY_MS = 500
-/** Long enough for an answer from a nearby machine, and short compared with an election. */
+/** This wait is long enough for a nearby machine to answer, and short compared with an election. */
 const NEARBY_MS = 100
-/** Long enough for an answer from another continent. */
+/** This wait is long enough for a machine on another continent to answer. */
 const DISTANT_MS = 400
 const TIMED_OUT: Failure = { message: 'timed out' }
 
@@ -68,10 +74,10 @@ function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
 }
 
 /**
- * Returns how long to wait for the fallback IP addresses of a name once its first one has failed.
- * The wait is longer if a fallback is of the same family (IPv4 or IPv6) as the first address. DNS
- * may have given the member its addresses in another order, so the member may really be listening
- * at that fallback.
+ * Returns how long to wait for a host name's other IP addresses after its first one has failed. The
+ * wait is longer if another address is of the same family (IPv4 or IPv6) as the first. A member
+ * listens at the first address that DNS gave it, and DNS may have used a different order for that
+ * member. So the member may really be listening at the other address.
  */
 function fallbackLimitMs(
   [first = '', ...others]: readonly string[],
@@ -86,7 +92,10 @@ function fallbackLimitMs(
 interface Route {
   readonly address: HostPort
   readonly startAfterMs: number
-  /** The IP addresses at which no handshake has failed, or undefined until the name is resolved. */
+  /**
+   * The IP addresses of the host name, except those at which a handshake has failed. It is
+   * undefined until the name is resolved.
+   */
   ips: readonly string[] | undefined
   hasFailed: boolean
 }
@@ -102,8 +111,8 @@ class DialAttempt<Socket> {
   constructor(options: DialerOptions, request: DialRequest<Socket>) {
     this.#options = options
     this.#request = request
-    // Try the addresses that are most likely to be current a little earlier than the others,
-    // because an outdated address may now belong to another member.
+    // Give the addresses that are most likely to be current a small head start. An outdated address
+    // may now belong to another member.
     this.#routes = request.candidates.flatMap((addresses, i) =>
       addresses.map(address => {
         return { address, startAfterMs: i * NEARBY_MS, ips: undefined, hasFailed: false }
@@ -167,7 +176,8 @@ class DialAttempt<Socket> {
     this.#keepTrying(route, first, () => {
       if (failed.has(first)) return
       tryFallbacks()
-      // The member is probably down, so don't wait long for a fallback that doesn't answer.
+      // The first IP address has failed, so the member is probably down. Don't wait long for the
+      // other IP addresses to answer.
       this.#after(fallbackLimitMs(ips, this.#options), () => this.#giveUp(route))
       onFailed(first)
     })

@@ -31,7 +31,7 @@ import { hasSpareAddress, type ProbeOptions, stillAnswers } from './reachability
 export interface ElectionSettings {
   readonly me: PeerId
   readonly handshakeTimeoutMs: number
-  /** Replaces both `SILENT_MS` and `UNREACHED_MS`. */
+  /** If set, this value is used instead of both `SILENT_MS` and `UNREACHED_MS`. */
   readonly silentMs?: number
   readonly log: Log
 }
@@ -56,16 +56,17 @@ class PeerLink {
   connections = 0
   /** The attempt to open a connection, if one is running. */
   attempt: Attempt | undefined = undefined
-  /** When the first failure occurred since the peer was last reached. */
+  /** The time of the first failure since the peer was last reached. */
   unreachedSinceMs: number | undefined = undefined
   /** True while a probe is checking whether the peer's address still answers. */
   isChecking = false
   /** The newest message that couldn't be written yet, because `socket` was full. */
   waiting: Uint8Array | undefined = undefined
   /**
-   * The number of messages sent since this connection last received data, and the time at which the
-   * second of them was sent. The silence isn't measured from the first message, because that is
-   * often the last message of an earlier election, which needed no answer.
+   * `unanswered` counts the messages that were sent since this connection last received data.
+   * `unansweredSinceMs` is when the second of those messages was sent. The wait isn't measured from
+   * the first one, because that is often the last message of an earlier election, and needed no
+   * answer.
    */
   unanswered = 0
   unansweredSinceMs = 0
@@ -77,8 +78,8 @@ interface Attempt {
 }
 
 /**
- * A connection is replaced after this time without an answer. It is longer than any round trip. If
- * a working connection is replaced by mistake, no vote is lost.
+ * A connection is replaced if no answer has arrived for this long. The time is longer than any
+ * round trip. If a working connection is replaced by mistake, no vote is lost.
  */
 const SILENT_MS = 900
 /** A warning is logged once a peer has been unreachable for this long. */
@@ -96,7 +97,7 @@ const KEEP_ALIVE_MS = 10_000
 const UNUSED_ID = -1_000_000
 
 export class ElectionLinks {
-  /** Listed members that have opened a connection to this one. */
+  /** The members in the configuration that have opened a connection to this member. */
   readonly callers: Set<PeerId> = new Set<PeerId>()
   readonly #options: ElectionLinksOptions
   readonly #warnings: WarningLimiter
@@ -110,9 +111,8 @@ export class ElectionLinks {
    */
   #lastNameless = 0
   /**
-   * This member's addresses, from the last configuration that listed it. Other members connect back
-   * to these addresses, even if the current configuration doesn't list this member yet, or no
-   * longer does.
+   * This member's addresses, from the last configuration that listed this member. Other members
+   * connect back to these addresses even if this member isn't in the current configuration.
    */
   #own: readonly HostPort[]
   #events: ElectionEvents | undefined = undefined
@@ -127,8 +127,8 @@ export class ElectionLinks {
   }
 
   /**
-   * The addresses at which the user of this class must listen. It passes incoming connections to
-   * `accept`.
+   * The addresses at which the owner of this object must listen. The owner then passes incoming
+   * connections to `accept`.
    */
   get ownAddresses(): Addresses {
     return this.#own
@@ -169,8 +169,8 @@ export class ElectionLinks {
   }
 
   /**
-   * Sends a frame that isn't a vote. It is dropped if there is no connection or the socket is full,
-   * so that it never replaces a waiting vote.
+   * Sends a frame that isn't a vote. If there is no connection or the socket is full, the frame is
+   * dropped instead of queued, so that it never replaces a queued vote.
    */
   tell(to: PeerId, content: Uint8Array): void {
     const peer = this.#peers.get(to)
@@ -193,10 +193,13 @@ export class ElectionLinks {
   }
 
   /**
-   * Asks the members on the hosts that `isAsked` selects to connect to this member, unless they
-   * have already done so. Their connection proves that they could reach this member if it became
-   * their leader. A member connects back only if the caller has a smaller id than its own. So the
-   * request is sent under a small id that no member uses.
+   * Asks other members to connect to this member. If a member does, that proves that it could reach
+   * this member as its leader. A member is asked if `isAsked` returns true for its host, and if it
+   * hasn't connected already.
+   *
+   * The request is an ordinary election connection. A member answers such a connection by
+   * connecting back only if the caller's id is smaller than its own. So we identify ourselves with
+   * a small id that no member uses.
    */
   askToCall(isAsked: (host: string) => boolean): void {
     const asId = this.#listed(0) === undefined ? 0 : UNUSED_ID
@@ -263,8 +266,9 @@ export class ElectionLinks {
       transport: this.#options.transport,
       onConnected: socket => {
         peer.attempt = undefined
-        // Drop this connection if the peer has connected to us meanwhile. If we used it to ask the
-        // peer to connect back, the peer would replace the connection that it has just opened.
+        // Drop this connection if the peer has connected to us since we started dialling. If we
+        // used this connection to ask the peer to connect back, the peer would replace the
+        // connection that it has just opened.
         if (peer.connections !== connections) this.#end(this.#track(socket))
         else this.#opened(id, peer, candidates, socket)
       },
@@ -303,14 +307,15 @@ export class ElectionLinks {
       peer.attempt = undefined
       return true
     }
-    // The attempt continues until both sides know each other's identity.
+    // The socket is connected, but the attempt counts as running until the initial message has been
+    // sent and authentication has finished.
     peer.attempt = attempt
     this.#track(socket).onClose(() => {
       if (end() && peer.socket === undefined) this.#events?.onPeerDown(id)
     })
     socket.write(this.#initialMessage())
-    // Authenticate to a host from the configuration if there is one, rather than to a host that the
-    // peer has named itself.
+    // For authentication, use the peer's host name from the configuration if there is one.
+    // Otherwise use the name that the peer has sent us.
     const host = candidates.at(-1)?.[0]?.host ?? ''
     socket.authenticateTo(host, () => {
       end()
@@ -376,8 +381,8 @@ export class ElectionLinks {
         if (opening === undefined) return
         limit.cancel()
         socket.stopReading(bytes.subarray(opening.length))
-        // Record the caller before SASL, because Apache's members skip SASL when they connect to an
-        // id that has no vote.
+        // Add the member to `callers` now instead of after SASL. An Apache member skips SASL when
+        // it connects to a non-voter, so it might never be added otherwise.
         const caller = Number(opening.message.serverId)
         if (this.#listed(caller) !== undefined) this.callers.add(caller)
         socket.authenticateCaller(() => this.#introduced(socket, opening.message))
@@ -405,10 +410,10 @@ export class ElectionLinks {
       this.#establish(id, socket)
       return
     }
-    // A member with a smaller id is asking us to connect to it. We may have connected while its
-    // request was on the way, so the current connection stays in use until the new one is ready.
-    // Closing the current one now would make the member ask again, and on a slow network that can
-    // repeat without any vote getting through.
+    // A member with a smaller id is asking us to connect to it. We may already have opened a
+    // connection while its request was on the way. If so, keep that connection until the new one is
+    // ready. If we closed it now, the member would ask again. On a slow network, this could repeat
+    // without any vote getting through.
     const named = parseAddresses(address, socket.remoteAddress)
     this.#end(socket)
     this.#open(id, named)
@@ -420,8 +425,9 @@ export class ElectionLinks {
     peer.socket = socket
     peer.unreachedSinceMs = undefined
     peer.connections++
-    // The member that accepted the new connection closes the old one, so that it is never left
-    // without a connection.
+    // Close the old connection at once if the peer opened the new one. If we opened the new one,
+    // wait a while, because the peer may not have switched to it yet and would be left without a
+    // connection.
     const isCaller = id < this.#options.me
     if (isCaller && former !== undefined) this.#destroyLater(former)
     else former?.destroy()
@@ -437,8 +443,8 @@ export class ElectionLinks {
     socket.onClose(() => {
       if (peer.socket !== socket) return
       peer.socket = undefined
-      // Don't report the peer as down if a new connection is being opened. That attempt reports its
-      // own outcome.
+      // Don't report the peer as down while a new connection is being opened. The peer is reported
+      // as up or down when that attempt ends.
       const isBeingReplaced = isCaller && peer.attempt !== undefined
       if (isNameless(id)) this.#peers.delete(id)
       else if (!isBeingReplaced) this.#events?.onPeerDown(id)

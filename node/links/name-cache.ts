@@ -7,9 +7,10 @@ import type { Timers } from '../../lib/base/ports.ts'
 import type { Failure, Lookup } from './ports.ts'
 
 /**
- * How long to wait for DNS before an earlier answer is used, if there is one. The wait must be
- * short, because connecting to a member with several addresses may take only one second in total.
- * If one of the member's networks has failed, the name server may be unreachable too.
+ * How long to wait for DNS before the cached addresses are used, if there are any. The name server
+ * may be unreachable, for example if one of a member's networks has failed. The wait must be short,
+ * because an attempt to connect to a member with several addresses is limited to one second in
+ * total.
  */
 const LOOKUP_WAIT_MS = 300
 
@@ -18,8 +19,8 @@ type Done = Parameters<Lookup>[1]
 interface PendingLookup {
   readonly waiting: Done[]
   /**
-   * The cached addresses that are used instead of the lookup's result. They are set once the lookup
-   * has taken too long.
+   * The cached addresses that callers get instead of waiting for the lookup. This field is set when
+   * the lookup has taken too long.
    */
   substitute: readonly string[] | undefined
 }
@@ -40,8 +41,9 @@ export class NameCache {
   }
 
   /**
-   * Fails only if the name has never been resolved. IPv4 addresses come first, as in Java, so the
-   * first address is the one on which a member with this name listens.
+   * Resolves a name. It fails only if no lookup of this name has ever succeeded. IPv4 addresses
+   * come first, as in Java. The first address is therefore the one that a member with this name
+   * listens on.
    */
   readonly resolve: Lookup = (name, done) => {
     const pending = this.#pending.get(name)

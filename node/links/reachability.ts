@@ -61,9 +61,9 @@ interface WatchedSocket {
 }
 
 /**
- * Watches a connection, and probes its address once it has been silent for `silentMs`. If that
- * address doesn't respond but another one of `addresses` does, `onGone` is called, possibly more
- * than once. If the member doesn't respond at any address, `onGone` isn't called, and the caller's
+ * Watches a connection, and probes its remote address whenever nothing has arrived for `silentMs`.
+ * Calls `onGone` if that address doesn't respond but another one in `addresses` does. This can
+ * happen more than once. If none of the addresses responds, `onGone` isn't called, and the caller's
  * own timeouts apply.
  */
 export function watchAddress(

@@ -19,7 +19,8 @@ import { closeRestoredSessions } from './restored-sessions.ts'
 /** How long a voter looks for a quorum before it serves read-only (client.md "Read-only mode"). */
 const READ_ONLY_GRACE_MS = 2000
 /**
- * How long clients wait for an election. A successful election takes about a fifth of this time.
+ * How long connected clients are kept waiting during an election, before the member disconnects
+ * them. A successful election takes about a fifth of this time.
  */
 const ELECTION_WAIT_MS = 1000
 /**
@@ -28,19 +29,20 @@ const ELECTION_WAIT_MS = 1000
  */
 const ROLE_WAIT_MS = 4000
 /**
- * After the leader is lost, new client connections are kept waiting for this long. The wait is
- * doubled if another leader has been elected by its end. Clients don't time out meanwhile, because
- * they allow a second or more for a connection attempt.
+ * How long new client connections are kept waiting after the leader is lost. If a new leader has
+ * been elected when this time is up, they wait for up to the same time again. Clients don't time
+ * out during the wait, because they allow a second or more for a connection attempt.
  */
 const CONNECT_WAIT_MS = 500
 /**
- * How many ticks clients are kept waiting for a new lease. The wait is worthwhile because, if the
- * lease ended while the process was paused, its renewal may arrive immediately.
+ * How many ticks clients are kept waiting while the member waits for a new lease. The lease may
+ * have ended only because the process was paused, and then its renewal may arrive immediately.
  */
 const LEASE_WAIT_TICKS = 0.25
 /**
- * When a learner's lease ends and its leader is silent, the learner leaves that leader and an
- * election follows. Clients may stay connected for this many ticks during that election.
+ * How many ticks clients may stay connected after a learner's lease has ended, if its leader has
+ * stopped sending pings. The learner then leaves that leader, so this wait allows time for an
+ * election.
  */
 const SILENT_LEADER_WAIT_TICKS = 1.5
 
@@ -58,13 +60,16 @@ export interface ServiceEvents {
 
 type State =
   | 'serving'
-  /** The role has ended, but clients that are already connected are served until syncLimit. */
+  /**
+   * The role has ended, but the member still serves the clients that are already connected. It
+   * stops at the latest when it has been out of contact with its leader for syncLimit.
+   */
   | 'lingering'
   | 'suspended'
 
 /**
- * The kinds of timers that the member runs. Clients are kept waiting during all of them except
- * `leaseEnd` and `readOnly`.
+ * The names of the timers that `ClientService` runs. Each timer limits how long clients are kept
+ * waiting, except for `leaseEnd` and `readOnly`.
  */
 type Wait = 'election' | 'role' | 'connect' | 'lease' | 'leaseEnd' | 'readOnly'
 
@@ -96,7 +101,9 @@ export class ClientService {
     return this.#isWithoutLease
   }
 
-  /** Handles the start of a role, or its end if `role` is `looking`. */
+  /**
+   * Called when the member takes on a role. If `role` is `looking`, the previous role has ended.
+   */
   become(role: Role, reason: string): void {
     this.#cancel('readOnly')
     this.#isWithoutLease = false
@@ -110,9 +117,9 @@ export class ClientService {
     this.endReadOnly(reason)
     if (this.#expectsQuickElection) this.#holdConnects()
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
-      // Keep serving the connected clients. A learner leaves an unreachable leader before syncLimit
-      // has passed, but the network may come back, and there may be no other member that could
-      // serve these clients yet.
+      // Keep serving the connected clients. A learner gives up on an unreachable leader before
+      // syncLimit has passed, which is too early to disconnect them. The network may recover, and
+      // there may not yet be another member that could serve them.
       this.#state = 'lingering'
       this.#pipeline.isServing = false
     } else if (this.#state !== 'lingering') this.#suspend()
@@ -151,8 +158,8 @@ export class ClientService {
   }
 
   /**
-   * Handles a change of the lease. A learner gets its lease before its role is established, so a
-   * lease alone must not make it serve clients.
+   * Handles a change of the lease. A learner gets its lease before its role is established. It must
+   * not serve clients that early, so the lease has no effect while the state is `suspended`.
    */
   onLeaseChange(): void {
     const { endMs, isGranted, serviceEndMs } = this.#leases
@@ -175,9 +182,10 @@ export class ClientService {
   }
 
   /**
-   * Whether this member has just lost a leader that it was in contact with. That is false for a
-   * member that is starting, stopping or cut off, and for a leader that has lost its followers. In
-   * those cases the member turns new clients away at once, so that they try another member.
+   * Whether this member has just lost a leader that was still sending it pings. If so, new clients
+   * are kept waiting for the election. Otherwise the member refuses them at once, so that they try
+   * another member. The value is false for a member that is starting, stopping or cut off, and for
+   * a leader that has lost its followers.
    */
   get #expectsQuickElection(): boolean {
     const { isServing, role } = this.#pipeline
@@ -223,8 +231,9 @@ export class ClientService {
   }
 
   /**
-   * Disconnects the owners of ephemeral znodes when the lease ends before syncLimit. Other clients
-   * don't depend on the lease.
+   * Disconnects the clients that own ephemeral znodes, some time after the lease has ended. Each
+   * session first gets `renewalWaitMs`, in case the lease is renewed. Other clients don't need the
+   * lease, and are served until syncLimit has passed.
    */
   #disconnectOwners(endedAgoMs: number): void {
     this.#disconnect(NO_LEASE, ({ session }) => {
@@ -277,8 +286,8 @@ export class ClientService {
       this.stop()
       abandon(pipeline, 'serving read-only from now on')
       assume(pipeline, 'readOnly')
-      // Serve without a lease. Clients are told that this member is read-only, so they don't rely
-      // on their sessions in the meantime.
+      // Serve without a lease. That is safe because clients are told that this member is read-only.
+      // They don't rely on their sessions while they use a read-only member.
       pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false)
       startServing(pipeline)
       const zxid = hex(pipeline.database.lastZxid)

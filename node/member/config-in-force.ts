@@ -6,8 +6,8 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * Writes the configuration into `/zookeeper/config`, which changes without a transaction (client.md
- * "Configuration node").
+ * Writes the configuration into the znode `/zookeeper/config`. No transaction is created for this
+ * change (client.md "Configuration node").
  */
 export function showConfig({ tree }: Database, membership: Membership, clock: Clock): void {
   tree.setConfig(utf8Bytes(printMembership(membership)), membership.version, clock.wallMs())

@@ -1,7 +1,7 @@
 /**
- * Acts on the delays that the members have measured (decision 20). It logs lasting problems, and
- * hands over the leadership when another voter is clearly faster. It also reports which voters
- * would be slow leaders, and makes a slow learner send its clients to other members.
+ * Reacts to the delays that the members have measured (decision 20). It logs lasting problems, and
+ * hands over the leadership when another voter would be clearly faster. It also reports which
+ * voters would be slow leaders. On a slow learner, it moves clients to other members.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
@@ -15,23 +15,27 @@ import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measur
 import type { Peer, PeerDescription } from '../zab/peer.ts'
 
 /**
- * A member that has handed over for being slow isn't chosen as a successor for this long.
- * Otherwise, if the load was the real cause, the leadership would move back and forth.
+ * After a leader has handed over because it was slow, it isn't chosen as a successor for this long.
+ * The real cause may be the load, which would make any leader slow. Without this limit, the
+ * leadership would then move back and forth.
  */
 const YIELDED_MS = 3_600_000
 /**
- * A hand-over that has failed is tried again after this time, plus the extra time that its
- * successor was given.
+ * The time between two automatic hand-overs if the first one fails. Any extra time that the first
+ * successor was given (`extraWaitMs`) is added to it.
  */
 const RETRY_MS = 2000
 /**
- * How many round trips of extra time a successor gets during a hand-over. It needs them because the
- * hand-over's messages cross the slow link several times.
+ * During a hand-over from a slow leader, the successor gets this many round trips of extra time.
+ * The hand-over's messages have to cross the leader's slow link several times.
  */
 const SUCCESSOR_ROUND_TRIPS = 3
 const SUCCESSOR_WAIT_MOST_MS = 10_000
 
-/** We estimate the longest pause of a process as this multiple of the mean delay of its timers. */
+/**
+ * To estimate the longest pause of a process, we measure how late its timers fire on average, and
+ * multiply that by this factor.
+ */
 const PAUSES_IN_WRITE = 4
 
 interface DelayWatchOptions {
@@ -44,7 +48,8 @@ interface DelayWatchOptions {
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
   /**
-   * Begins a hand-over. `extraWaitMs` is added to the time that the successor has for its answers.
+   * Begins to hand the leadership over to `to`. The leader waits `extraWaitMs` longer than usual
+   * for that successor.
    */
   readonly handOver: (to: PeerId, extraWaitMs: number) => void
   /**
@@ -100,9 +105,9 @@ export class DelayWatch {
   }
 
   /**
-   * Stops accepting test connections on the quorum port. The member needs that port if it becomes
-   * the leader. Also, an Apache learner that is trying to join must not have its connection
-   * accepted and then closed as if it were a test.
+   * Stops accepting the test connections with which other members check the quorum port. There are
+   * two reasons. This member needs the port if it becomes the leader. And an Apache learner that
+   * connects in order to join must not be mistaken for a test and disconnected.
    */
   onRoleChange(): void {
     this.#options.network.answerChecks(false)
@@ -116,8 +121,8 @@ export class DelayWatch {
   }
 
   /**
-   * How much of the duration of a transaction log write can be explained by pauses of the process,
-   * rather than by the disk.
+   * How much of the duration of a transaction log write could be due to pauses of this process,
+   * rather than to a slow disk.
    */
   get excusedWriteMs(): number {
     const { clock, me } = this.#options
@@ -164,8 +169,9 @@ export class DelayWatch {
   }
 
   /**
-   * Logs findings that begin or end. A finding is logged by the leader and by the member that it
-   * names. A cut link is logged by every member that detects it, because its two ends can't.
+   * Logs when a problem with delays begins or ends. A problem is logged by the leader and by the
+   * member that it concerns. The exception is a link on which nothing arrives. Every member that
+   * notices such a link logs it, because the members at its two ends can't detect it.
    */
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options

@@ -23,7 +23,10 @@ interface DiskDiffsOptions {
   readonly answer: (token: number, slice: LogSlice | undefined) => void
 }
 
-/** The transaction log isn't read for a link while more than this many bytes are queued on it. */
+/**
+ * Reading the transaction log for a learner pauses while more than this many bytes are waiting to
+ * be sent to that learner.
+ */
 const QUEUED_MAX_BYTES: number = 1 << 20
 const WAIT_MS = 2
 
@@ -37,9 +40,9 @@ export class DiskDiffs {
   readonly #timers: Timers
   readonly #feeds = new Map<LinkId, OpenFeed>()
   /**
-   * The zxid after which the transaction log is damaged or has a gap. The log can't be used to
-   * catch up a learner whose history ends at or before this zxid, because the read would fail at
-   * the same place.
+   * The transaction log is damaged or has a gap right after this zxid. A learner whose history ends
+   * at or before this zxid can't be caught up from the log, because the read would fail at that
+   * point.
    */
   #brokenAfter: Zxid = NO_ZXID
 
@@ -66,7 +69,10 @@ export class DiskDiffs {
     )
   }
 
-  /** Drops all cursors, because the role has ended. */
+  /**
+   * Forgets how far the log has been read for each learner. Call this when this member's role has
+   * ended.
+   */
   clear(): void {
     this.#feeds.clear()
   }

@@ -1,8 +1,10 @@
 /**
- * Carries out the disk operations that consensus asks for, in order (node/zab/effects.ts). There
- * are three kinds: appends to the transaction log, sequences of steps that must become durable one
- * after the other, and settling. Settling happens between two roles, and makes the tree in memory
- * agree with the disk.
+ * Carries out the disk operations that the consensus code asks for (node/zab/effects.ts), in order.
+ * There are three kinds:
+ * - `append` adds entries to the transaction log.
+ * - `persist` makes a sequence of steps durable, one after the other.
+ * - `settle` runs between two roles of the member, and makes the tree in memory agree with the
+ *   disk.
  */
 import { InvariantError, invariant, unreachable } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -56,14 +58,17 @@ interface DiskTasksOptions {
   /** Opens a log writer whose next entry follows `lastZxid`. */
   readonly openLog: (lastZxid: Zxid, onDurable: (upTo: Zxid) => void) => LogWriter
   /**
-   * Tries to free space on a full disk, and resolves to whether to write again
-   * (`LogWriterOptions`).
+   * Tries to free space on a full disk. Resolves to true if the failed write should be tried again
+   * (see `LogWriterOptions`).
    */
   readonly reclaimSpace?: () => Promise<boolean>
   /** Stores a proposed configuration. Rejects unless it is certain to survive a restart. */
   readonly writeNextConfig: (membership: Membership) => Promise<void>
   readonly events: DiskTaskEvents
-  /** The memory for transactions that are kept for learners (`MemoryShares.bufferBytes`). */
+  /**
+   * The memory limit for the recent transactions that a member keeps for synchronising learners
+   * (`MemoryShares.bufferBytes`).
+   */
   readonly bufferBytes: number
   readonly storage: Pick<Config['storage'], 'commitLogCount' | 'snapshotSizeFactor'>
 }
@@ -76,26 +81,29 @@ interface DiskState {
   readonly records: DiskRecords
 }
 
-/** An entry that became durable, and the link to the leader that waits for it. */
+/**
+ * An entry that has become durable, and the link to the leader that is waiting for the
+ * acknowledgement.
+ */
 export interface Ack {
   readonly zxid: Zxid
   readonly link: LinkId
-  /** True if the ack also covers the entries before this one. */
+  /** True if this one ack stands for a whole batch of entries, which ends with `zxid`. */
   readonly isRun: boolean
 }
 
 /** How many entries of a synchronisation are appended in one turn of the event loop. */
 const APPEND_SLICE_COUNT = 2000
 /**
- * A tree smaller than this stays in memory while a snapshot is being received. Freeing it isn't
- * worth the risk of having to reload it from disk if the transfer fails. If `bufferBytes` is
- * smaller than this, it is the limit instead.
+ * A tree smaller than this stays in memory while a snapshot is being received. Freeing such a tree
+ * gains little, and it would have to be reloaded from disk if the transfer failed. If `bufferBytes`
+ * is smaller than this value, `bufferBytes` is used as the limit instead.
  */
 const SMALL_TREE_BYTES: number = 8 << 20
 
 /**
- * After any of these steps, the history on disk either comes from a leader, or is the one with
- * which this member leads.
+ * After any of these steps, the history on disk is a leader's history. Either this member has
+ * received it from a leader, or this member is the leader.
  */
 const SYNCHRONISED_STEPS: ReadonlySet<Step['step']> = new Set([
   'truncate',
@@ -134,8 +142,8 @@ export class DiskTasks {
   /** The last known commit. It is written to disk once its transaction is durable in the log. */
   #toRemember: readonly [Zxid, Lineage | undefined] | undefined = undefined
   /**
-   * True if the log couldn't be truncated. Later requests from consensus rely on a history that
-   * this disk doesn't have, so nothing is written until the role has ended.
+   * True if the log couldn't be truncated. The consensus code's later requests assume that the
+   * truncation happened, so nothing is written until the member's current role has ended.
    */
   #isCutRefused = false
   /** A snapshot that is being received or has been received, and isn't in use yet. */
@@ -159,15 +167,18 @@ export class DiskTasks {
     })
   }
 
-  /** The size of the entries that wait for other tasks, such as the installation of a snapshot. */
+  /**
+   * The total size of the entries that are queued behind other tasks, such as the installation of a
+   * snapshot.
+   */
   get waitingBytes(): number {
     return this.#waitingBytes
   }
 
   /**
-   * Whether the log's current batch is full. The log writer copies entries into a buffer that
-   * doubles whenever it is full. A backlog must be appended in parts, or that buffer would grow too
-   * large.
+   * Whether so many bytes are waiting in the log writer that we should let them be written before
+   * we append more. The writer copies entries into a buffer, which doubles whenever it is full.
+   * Appending a whole backlog at once would make that buffer too large.
    */
   get #isBatchFull(): boolean {
     return (this.#log?.pendingBytes ?? 0) > this.#options.bufferBytes / 2
@@ -188,9 +199,9 @@ export class DiskTasks {
   }
 
   /**
-   * Starts writing the appended entries. It is called at the end of each `Pipeline.turn`. If all of
-   * them are committed already, the write can be delayed. Other members have made them durable, so
-   * no client waits for this member's write.
+   * Starts writing the appended entries. This is called at the end of each `Pipeline.turn`. If all
+   * those entries are already committed, other members have made them durable. No client is waiting
+   * for this member's disk in that case, so the write can be delayed.
    */
   flush(): void {
     const isCommitted = this.#lastAppended <= this.#database.lastZxid
@@ -208,7 +219,7 @@ export class DiskTasks {
         this.#options.events.notTruncated(token)
         return
       }
-      // These steps leave a leader's complete history on disk, so the disk no longer counts as
+      // These steps put a leader's complete history on disk, so the disk no longer counts as
       // incomplete.
       if (steps.some(({ step }) => SYNCHRONISED_STEPS.has(step))) await this.#records.complete()
       this.#options.events.persisted(token, thenSend)
@@ -233,14 +244,14 @@ export class DiskTasks {
     })
   }
 
-  /** The last recorded commit, or undefined if there is no record. */
+  /** The last committed zxid that was recorded on disk, or undefined if none was recorded. */
   get committed(): Zxid | undefined {
     return this.#records.committed
   }
 
   /**
-   * Records on disk that `committed` is the last known commit, once that transaction is durable in
-   * the log. This happens in the background.
+   * Saves `committed` on disk as the last known commit. The write happens in the background, after
+   * that transaction has become durable in the log.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     this.#toRemember = [committed, lineage]
@@ -284,10 +295,10 @@ export class DiskTasks {
   }
 
   /**
-   * Replaces everything on disk with another history. The caller must end the role in the same
-   * turn, because the new history is loaded during the clean-up between two roles (`settle`). The
-   * epoch files are written first, because the history on disk must never have a later epoch than
-   * those files record.
+   * Replaces everything on disk with another history. The caller must end the member's role in the
+   * same turn of the event loop, because `settle` loads the new history before the next role
+   * begins. The files acceptedEpoch and currentEpoch are written first, so that the history on disk
+   * never has a later epoch than they do.
    */
   replace(database: Database): Promise<void> {
     const epoch = epochOf(database.lastZxid)
@@ -345,8 +356,8 @@ export class DiskTasks {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // Flush explicitly. Appends are normally flushed at the end of the turn that made them, but a
-    // disk task runs outside those turns, so nothing else would flush this append.
+    // Appends are normally flushed at the end of the `Pipeline.turn` that made them. A queued disk
+    // task runs outside any `Pipeline.turn`, so it must flush the log itself.
     if (this.#isBusy) log.flush()
   }
 

@@ -1,4 +1,7 @@
-/** Executes the effects of consensus on network, disk, timers and pipeline. */
+/**
+ * Carries out the actions (`Effect`) that the consensus code asks for, using the network, the disk,
+ * the timers and the request pipeline.
+ */
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -26,8 +29,8 @@ export interface EffectOptions {
   readonly network: Network
   readonly configFiles: ConfigFiles
   /**
-   * Returns the oracle's current verdict, and never rejects. It is called only with
-   * `zab.hasOracle`.
+   * Returns the oracle's current verdict, and never rejects. It is called only if `zab.hasOracle`
+   * is true.
    */
   readonly askOracle: () => Promise<boolean>
   readonly clock: Clock
@@ -64,18 +67,18 @@ export class EffectRunner {
   }
 
   /**
-   * Whether the tree contains no change that is newer than its zxid. A tree that is still being
-   * synchronised may contain such changes.
+   * Whether the tree matches its zxid exactly. While the member is still being synchronised, the
+   * tree may contain changes that are newer than that zxid.
    */
   get isExact(): boolean {
     return this.#isExact
   }
 
   /**
-   * Sends the packets that the current `Pipeline.turn`, the work for one I/O event, has produced.
-   * Proposals are sent before the leader writes its own log, so that all disks work at the same
-   * time. Commits are sent before the replies to clients. So if a client gets its reply and then
-   * reads from another member, it usually sees its write there.
+   * Sends the packets that were produced in the current `Pipeline.turn` (the work for one I/O
+   * event). The leader sends proposals before it writes its own log, so that all members write
+   * their logs at the same time. The leader also sends commits before it replies to clients. So if
+   * a client gets its reply and then reads from another member, it usually sees its own write.
    */
   flush(): void {
     this.#options.network.flush(this.#hasCommitted && this.#parts.peer.canPropose)

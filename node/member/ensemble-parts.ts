@@ -38,8 +38,8 @@ export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | s
 }
 
 /**
- * Returns a member's name for log messages. Observers without an id, and connections that never
- * introduced themselves, have none.
+ * Returns a member's id for log messages. Returns 'unknown' for an observer without an id, and for
+ * a connection whose other end never identified itself.
  */
 export function memberName(member: PeerId | undefined): PeerId | string {
   return member === undefined || member < 0 ? 'unknown' : member

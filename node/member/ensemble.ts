@@ -1,6 +1,7 @@
 /**
- * Drives consensus for one member: it queues the inputs of pipeline, disk and network
- * (`network-inputs.ts`), and passes the effects of each step to `effect-runner.ts`.
+ * Drives the consensus state machine of one member. It queues the inputs from the pipeline, the
+ * disk and the network (`network-inputs.ts`), and passes the effects of each step to
+ * `effect-runner.ts`.
  */
 import type { Metrics } from '../../lib/base/metrics.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -40,7 +41,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly state: DurableState
   readonly committed: Membership
   readonly lastSeen: Membership
-  /** Returns a random number, from which the ensemble's new id is made in a recovery. */
+  /** Returns a random number. A recovery (`zk recover`) makes the ensemble's new id from it. */
   readonly freshId: () => bigint
   readonly metrics: Metrics
   /** Called when a disk operation has failed, after which the member must stop. */
@@ -53,7 +54,10 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
    * moved, so that they reconnect to other members.
    */
   readonly moveClients: (percentage: number) => void
-  /** Called when it is this member's turn to write the snapshot that it has asked for. */
+  /**
+   * Called when the leader allows this member to write the snapshot that it has asked for. Members
+   * take turns at writing large snapshots.
+   */
   readonly onSnapshotTurn: () => void
 }
 
@@ -76,13 +80,13 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   readonly #metrics: QuorumMetrics
   /**
    * Called when the role, the configuration or a connection to another member changes. `describe`
-   * shows the result after this turn of the event loop.
+   * reflects the change only after the current turn of the event loop.
    */
   onChange: () => void = () => undefined
 
   /**
-   * `state` is deliberately not stored in a field, because that would keep up to 64 MB of
-   * transactions in memory.
+   * The option `state` is deliberately not stored in a field. It holds up to 64 MB of recent
+   * transactions, which would then stay in memory.
    */
   constructor({ state, ...options }: EnsembleOptions) {
     this.#options = options
@@ -114,8 +118,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Attaches the pipeline and the disk tasks, which can only be created after this object. Nothing
-   * happens before `start`.
+   * Attaches the pipeline and the disk tasks. They aren't constructor arguments, because they can
+   * only be created after this object. Nothing runs until `start` is called.
    */
   connect(pipeline: Pipeline, disk: DiskTasks): void {
     this.#pipeline = pipeline
@@ -152,8 +156,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Whether the tree contains no change that is newer than its zxid. A tree that is still being
-   * synchronised may contain such changes.
+   * True if the tree contains only changes up to its last zxid. A tree that is still being
+   * synchronised may contain newer changes.
    */
   get isExact(): boolean {
     return this.#effects.isExact
@@ -181,7 +185,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#peer.disks()
   }
 
-  /** Observers that are connected to this member; undefined if it accepts none. */
+  /**
+   * Returns the observers that are connected to this member. Returns undefined if this member is
+   * neither the leader nor an observer master.
+   */
   observers(): readonly ObserverLink[] | undefined {
     const { role, learners } = this.#peer.describe()
     const isMaster = role === 'following' && this.#options.zab.hasObserverMasters
@@ -192,7 +199,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     })
   }
 
-  /** Resolves when the log is durable up to `upTo` (`DiskTasks.logged`). */
+  /**
+   * Resolves when the transaction log is durable up to the zxid `upTo` (see `DiskTasks.logged`).
+   */
   logged(upTo: Zxid): Promise<void> {
     return this.#disk.logged(upTo)
   }
@@ -206,7 +215,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     return this.#metrics.roleSinceMs
   }
 
-  /** Whether the voters that follow are a quorum without this member. */
+  /** Whether this leader's synchronised followers form a quorum even without the leader. */
   get isQuorumWithoutThis(): boolean {
     const { committedConfig, learners } = this.#peer.describe()
     const voters = learners.filter(({ isSynced, isObserver }) => isSynced && !isObserver)
@@ -214,9 +223,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Leaves the ensemble because the disk is full. A role can only end once all writes to the
-   * transaction log are durable, so the member can't take a new role until there is space again.
-   * That may take hours, so we disconnect its clients, and they look for another member.
+   * Leaves the ensemble because the disk is full. The member's current role can't end until all
+   * writes to the transaction log are durable. So the member can't take a new role until there is
+   * space again. That may take hours, so we disconnect its clients, and they look for another
+   * member.
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
@@ -308,9 +318,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      // Treat a reconfig that is still in the input queue as the last seen configuration. Consensus
-      // may not know of it yet: executing an effect can release waiting requests, and their
-      // proposals reach consensus only after the current step.
+      // If a reconfig is still in the input queue, treat it as the last seen configuration,
+      // although the consensus state machine doesn't know of it yet. A reconfig can be in the queue
+      // because waiting requests may be resumed while a step of the state machine is being carried
+      // out. Their proposals are queued until that step is over.
       lastSeen: this.#inputs.config ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
@@ -348,7 +359,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'logRead', token, slice })
   }
 
-  /** The size of the log entries that wait behind other disk tasks. */
+  /** The size of the log entries that are queued behind other disk tasks. */
   get waitingBytes(): number {
     return this.#disk.waitingBytes
   }
@@ -384,8 +395,8 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   // ------------------------------------------------------------------------------- steps
 
   /**
-   * Queues an input. One that arrives while effects are being carried out must wait, so that the
-   * effects of a step stay together.
+   * Queues an input. If the effects of a step are being carried out, the input waits until they are
+   * done, so that the effects of different steps don't interleave.
    */
   #input(input: Input): void {
     this.#inputs.push(input)
@@ -393,8 +404,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Makes sure that queued client writes are passed to consensus. During a turn they are left for
-   * that turn's `flush`, so that consensus handles them all in one step.
+   * Makes sure that queued client writes are passed to the consensus state machine. If a
+   * `Pipeline.turn` (the work for one I/O event) is in progress, nothing needs to be done. The
+   * `flush` at the end of that turn passes on all queued writes in one step.
    */
   #takeWithTurn(): void {
     if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)

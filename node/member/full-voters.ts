@@ -5,8 +5,8 @@ import { isQuorum, quorumRule } from '../zab/quorum.ts'
 type Leadership = Pick<PeerDescription, 'id' | 'role' | 'learners' | 'committedConfig'>
 
 /**
- * Returns the followers that are short of disk space, but only if the leader has no quorum without
- * them. The leader's own disk is judged separately.
+ * Returns the followers that are short of disk space, if the leader needs them for a quorum.
+ * Otherwise returns an empty list. The leader's own disk is checked separately.
  */
 export function fullVoters({ id, role, learners, committedConfig }: Leadership): readonly PeerId[] {
   if (role !== 'leading') return []

@@ -23,18 +23,22 @@ interface HousekeepingPorts {
   readonly log: Log
 }
 
-/** How often the free disk space, the memory and the write in progress are checked. */
+/**
+ * How often the member checks its free disk space, its memory, and whether a write to the
+ * transaction log hangs.
+ */
 const CHECK_MS = 500
 const SET_ASIDE_CHECK_MS = 5000
-/** How often a member that is waiting for disk space logs that warning again. */
+/** How often a member that is waiting for disk space repeats the warning that it doesn't serve. */
 const FULL_AGAIN_MS = 30_000
 /**
- * The first pause before a leader without disk space hands over again. The pause doubles each time.
+ * How long a leader without disk space waits before it hands over the leadership a second time. The
+ * wait doubles for each further hand-over.
  */
 const HAND_OVER_LEAST_MS = 60_000
 /**
- * A hand-over counts as failed for lack of a successor if the member is still the leader this long
- * after starting it.
+ * If the member is still the leader this long after it started a hand-over, it assumes that no
+ * successor was found.
  */
 const HAND_OVER_GRACE_MS = 3000
 /**
@@ -42,15 +46,12 @@ const HAND_OVER_GRACE_MS = 3000
  * shorter.
  */
 const STALL_TOLERATED_MS = 30_000
-/**
- * A shorter limit than STALL_TOLERATED_MS. It applies when the transactions that wait for the disk
- * are about to fill their buffer.
- */
+/** Replaces STALL_TOLERATED_MS when the buffer of unwritten transactions is more than half full. */
 const STALL_WITH_BACKLOG_MS = 5000
 
 /**
- * What housekeeping needs to know about the member's role in its ensemble, if any, and about its
- * current transaction log writer.
+ * Gives `Housekeeping` access to the member's role in the ensemble, and to the current writer of
+ * the transaction log.
  */
 interface Lead {
   /** The monotonic time at which this member became leader, or 0 if it doesn't lead. */
@@ -63,15 +64,16 @@ interface Lead {
   /** Whether the ensemble has other voters. */
   readonly hasOthers: () => boolean
   /**
-   * The voters that are short of disk space, if this member leads and has no quorum without them.
+   * Returns the voters that are short of disk space. The list is empty unless this member is the
+   * leader and needs some of those voters for its quorum.
    */
   readonly fullVoters: () => readonly PeerId[]
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
   readonly writer: StallWatchOptions['writer']
   /**
-   * How much of the duration of a transaction log write can be explained by pauses of the process,
-   * rather than by the disk.
+   * Returns how many milliseconds of a transaction log write may be due to pauses of the process,
+   * rather than to a slow disk.
    */
   readonly excusedWriteMs?: () => number
 }
@@ -123,8 +125,8 @@ export class Housekeeping {
     this.stall = new StallWatch({
       log: ports.log,
       dir: dirs.logs,
-      // Hide a write that is waiting for free space from the stall watch, because it is already
-      // reported as a full disk.
+      // While a write is waiting for free space, don't let `StallWatch` see it. The problem is
+      // already reported as a full disk.
       writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
       thresholdMs: storage.fsyncWarningThresholdMs,
@@ -156,8 +158,8 @@ export class Housekeeping {
   }
 
   /**
-   * Whether this member can keep serving while its disk stalls, because other members commit. Its
-   * event loop must then never wait for a write.
+   * Whether this member can keep serving while its disk stalls, because other members can commit
+   * without it. If so, its event loop must never wait for a disk write.
    */
   get servesWithoutDisk(): boolean {
     const { connections, role } = this.#pipeline
@@ -195,7 +197,7 @@ export class Housekeeping {
     this.space.stop()
   }
 
-  /** Called after a snapshot, which makes an older one unnecessary. */
+  /** Called after a snapshot was taken. An older snapshot may now be purged. */
   snapshotTaken(): void {
     if (this.#config.storage.purge.intervalMs > 0) void this.#purge()
   }
@@ -219,10 +221,11 @@ export class Housekeeping {
   }
 
   /**
-   * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because other
-   * voters commit without it. A hand-over would disconnect its clients, so the leader hands over
-   * only when the disk seems to have failed for good. It hands over earlier if its write buffer
-   * fills up, because with a full buffer it would stop reading from its followers.
+   * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because the
+   * other voters can commit without it. It hands over the leadership only when the disk seems to
+   * have failed for good, because a hand-over disconnects its clients. The leader hands over
+   * earlier if its buffer of unwritten transactions is filling up. With a full buffer, it would
+   * stop reading from its followers.
    */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
@@ -239,22 +242,23 @@ export class Housekeeping {
       this.#ports.log.warn('the leadership is handed over: the disk of this member hangs')
       this.#stallHandOverAtMs = nowMs
     }
-    // The member can't take its next role until the hanging write ends, so send its clients to
-    // other members.
+    // A member without a role can't become a leader or follower until the hanging disk write ends.
+    // So disconnect its clients, which then move to other members.
     if (this.stall.writingForMs >= limitMs && this.#lead.isLooking()) {
       pipeline.turn(() => abandon(pipeline, 'the disk of this member hangs'))
     }
   }
 
   /**
-   * Decides whether writes are accepted. A leader or standalone server refuses them while its log
-   * has no disk space. Learners do not refuse: the leader may have space. A leader without space
-   * first tries to hand over the leadership, and refuses writes if it ends up as the leader again.
-   * Also call this method when a role begins, because a new leader's disk may be just as full.
+   * Decides whether writes are accepted. A leader or standalone server refuses writes while the
+   * disk of its transaction log is short of space. Such a leader first tries to hand over the
+   * leadership, and refuses writes if it ends up as the leader again. A learner that is short of
+   * space doesn't refuse writes, because the leader may have space. Also call this method when a
+   * role begins, because a new leader may be short of space too.
    *
-   * A leader also refuses writes while the voters that still have disk space are too few for a
-   * quorum. Otherwise it would fill the other voters' disks completely, and then no member could
-   * serve reads.
+   * A leader also refuses writes while the voters that still have disk space don't form a quorum.
+   * Otherwise it would fill the other voters' disks completely, and then no member could serve
+   * reads.
    */
   decideOnWrites(): void {
     const { limits, role, ports } = this.#pipeline
@@ -273,8 +277,8 @@ export class Housekeeping {
     const nowMs = ports.clock.monotonicMs()
     if (nowMs - this.#handOverAtMs >= this.#handOverWaitMs && this.#lead.handOver()) {
       this.#ports.log.warn('the leadership is handed over: another member has free disk space')
-      // Wait longer each time. Otherwise, if no disk had space, the leadership would go round in
-      // circles forever.
+      // Wait longer each time. Otherwise, if no disk had space, the members would keep passing the
+      // leadership to each other forever.
       if (this.#handOverAtMs !== Number.NEGATIVE_INFINITY) this.#handOverWaitMs *= 2
       this.#handOverAtMs = nowMs
     }

@@ -1,7 +1,8 @@
 /**
- * The inputs that consensus has not taken yet. Under load most of them are proposals and forwarded
- * requests. Consecutive inputs of these kinds are merged into one, because handling an extra write
- * in the same consensus step is cheaper than running another step.
+ * Queues the inputs that the consensus code hasn't processed yet. Under load, most of them are
+ * proposals and forwarded requests. Consecutive proposals are merged into one input, and so are
+ * consecutive forwarded requests. Consensus handles one input with many writes faster than many
+ * separate inputs.
  */
 import { Ring } from '../../lib/base/ring.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -11,7 +12,9 @@ import type { Entry, Input, LinkId } from '../zab/inputs.ts'
 export class InputQueue {
   readonly #inputs = new Ring<Input>()
   /**
-   * The list of entries or packets in the newest input, as long as more may be added to that input.
+   * If the newest queued input can still take more items, one of these fields refers to its list of
+   * items. `#proposed` is for log entries, and `#forwarded` is for packets with forwarded requests.
+   * Otherwise both are undefined.
    */
   #proposed: Entry[] | undefined = undefined
   #forwarded: QuorumPacket[] | undefined = undefined
@@ -61,7 +64,10 @@ export class InputQueue {
   }
 }
 
-/** Builds the input that begins with packets[start]. */
+/**
+ * Builds one consensus input from `packets[start]`. If that packet is a PROPOSAL or a REQUEST, the
+ * packets of the same type that directly follow it are included.
+ */
 export function packetsFrom(
   link: LinkId,
   packets: readonly QuorumPacket[],

@@ -48,12 +48,12 @@ interface Grantor {
   pingedAtMs: number
   epoch: number
   /**
-   * Whether the leader or observer master understands notices, which are PING packets that a
-   * learner sends on its own initiative. Apache and version 0.2 would mistake a notice for the
-   * answer to a ping.
+   * Whether the leader or observer master understands notices. A notice is a PING packet that a
+   * learner sends without having been pinged. Apache and zkcluster 0.2 would mistake a notice for
+   * the answer to a ping.
    */
   readsNotices: boolean
-  /** True if a configuration has come into force since the last ping. */
+  /** True if a new configuration has come into force since the last ping. */
   hasReconfigured: boolean
   isLeaseReturned: boolean
 }
@@ -64,7 +64,7 @@ export class Leases {
   readonly #memory: LeaseMemory
   readonly #learners = new Map<LinkId, LearnerLease>()
   #role: Role = 'looking'
-  /** The length of the present leader's leases. */
+  /** How long a lease lasts under the current leader. */
   #leaseMs: number
   #endMs = NEVER
   /** The members of the configuration in force. */
@@ -84,22 +84,25 @@ export class Leases {
   }
 
   /**
-   * The time until which this member may send replies to the owners of ephemeral znodes. There is
-   * no limit for the only voter, and for a learner whose leader grants no leases.
+   * The time until which this member may send replies to clients that own ephemeral znodes. There
+   * is no limit if this member is the only voter, or if its leader grants no leases.
    */
   get endMs(): number {
     return this.#endMs
   }
 
   /**
-   * The time until which this member serves clients that own no ephemeral znodes. It is later than
-   * `endMs` if syncLimit is long.
+   * The time until which this member may serve clients that own no ephemeral znodes. The length of
+   * a lease is capped, so with a large syncLimit this time is later than `endMs`.
    */
   get serviceEndMs(): number {
     return this.#endMs + Math.max(0, this.#serviceMs - this.#leaseMs)
   }
 
-  /** Whether this member is a learner whose leader grants leases. Apache's grants none. */
+  /**
+   * Whether this member is a learner whose leader grants leases. An Apache leader doesn't grant
+   * any.
+   */
   get isGranted(): boolean {
     return this.#grantor !== undefined && this.#endMs !== FOR_EVER
   }
@@ -126,8 +129,8 @@ export class Leases {
   }
 
   /**
-   * Handles a change of role. The lease stays valid when the role in which it was granted ends, and
-   * is given up when the next role starts.
+   * Handles a change of role. After a role has ended, the member keeps its lease while it is
+   * looking for a leader. It gives up the lease when its next role starts.
    */
   became(role: Role): void {
     if (this.#leading !== undefined) this.#stopLeading(this.#leading)
@@ -162,9 +165,10 @@ export class Leases {
   }
 
   /**
-   * Notes that a member has sent a vote. An observer without a `server.N` line asks a quorum for
-   * the leader before it joins. From its votes, the voters learn that this observer exists and may
-   * hold a lease, even if the leader crashes before telling them.
+   * Records that a member has sent a vote. This only matters for an observer without a `server.N`
+   * line. Before such an observer joins, it looks for the leader by sending votes to a quorum of
+   * voters. Those voters then know that the observer may soon hold a lease. So they don't depend on
+   * the leader to tell them, which it can't do if it crashes.
    */
   onVote(from: PeerId): void {
     if (this.#listed.has(from)) return
@@ -173,14 +177,17 @@ export class Leases {
   }
 
   /**
-   * Renews the lease of a leader in an ensemble of two voters, because the oracle has allowed it to
-   * continue alone. `askedAtMs` is when the oracle was asked.
+   * Renews the leader's lease after the oracle has allowed the leader to continue alone. This only
+   * happens in an ensemble of two voters. `askedAtMs` is when the oracle was asked.
    */
   confirmedByOracle(askedAtMs: number): void {
     if (this.#role === 'leading') this.#extend(askedAtMs + this.#leaseMs)
   }
 
-  /** Adds the lease notes to an outgoing packet, and returns the packet to send. */
+  /**
+   * Adds lease information to an outgoing packet as extra fields (notes). Returns the packet to
+   * send.
+   */
   sending(link: LinkId, sent: QuorumPacket): QuorumPacket {
     const nowMs = this.#options.nowMs()
     const learner = this.#learners.get(link)
@@ -229,7 +236,9 @@ export class Leases {
     return this.#learners.get(link)?.member !== undefined
   }
 
-  /** The notes for the answer to a ping. */
+  /**
+   * Returns the lease information that this member attaches when it answers a ping from its leader.
+   */
   notesForLeader(): PingNotes {
     if (!this.isGranted) return {}
     const nowMs = this.#options.nowMs()
@@ -237,18 +246,20 @@ export class Leases {
   }
 
   /**
-   * Returns the lease to the leader, together with a final report of the active sessions. After
-   * this call, the member must not read any more client requests in its current role. The leader
-   * then knows of every request that was answered, so it can expire sessions after their ordinary
-   * timeout, even for a client that doesn't see its connection close.
+   * Gives the lease back to the leader, together with a final report of the active sessions. After
+   * this call, the member must not read any more client requests in its current role, so that the
+   * report covers every request that it has answered. The leader can then expire this member's
+   * sessions after their ordinary timeout. That is safe even if a client doesn't notice that its
+   * connection has closed.
    */
   handBack(): void {
     const grantor = this.#grantor
     if (this.#role === 'looking' || grantor?.readsNotices !== true) return
     const { nowMs, pipeline, send } = this.#options
     const { sentToLeader, sessions } = pipeline()
-    // Report all connected sessions as active. Their clients wait for the next role, and may still
-    // get a last reply in this turn.
+    // Report all connected sessions as active. Their clients stay connected while this member
+    // changes its role. They may also still get a reply before the member has finished handling the
+    // current I/O event (`Pipeline.turn`).
     for (const { session } of sessions.attached.values()) {
       if (session?.isLocal === false && !session.isTouched) sentToLeader.touch(session)
     }
@@ -272,22 +283,23 @@ export class Leases {
   onLinkDown(link: LinkId): void {
     const { nowMs, zab } = this.#options
     const learner = this.#learners.get(link)
-    // An Apache member can't hand a lease back. But it disconnects its clients when its link to the
-    // leader closes, so we can treat the close as the end of its service.
+    // An Apache member can't tell the leader that it has stopped serving. But it disconnects its
+    // clients when its link to the leader closes. So if it has reported within the last tick,
+    // assume that it has noticed the closed link too, and no longer serves clients.
     const hasLeft = learner?.takesLease === false && nowMs() - learner.reportedToMs < zab.tickTimeMs
     this.#forget(link, !hasLeft)
   }
 
   /**
-   * On the leader, whether a session whose client has gone silent may be expired. It may only once
-   * the client can no longer believe that its session is alive, and so that it still holds its
-   * locks.
+   * Checks whether the leader may expire a session whose client has gone silent. The leader must
+   * wait as long as the client could believe that its session is alive, because the client would
+   * also believe that it still holds its locks.
    */
   mayExpire(session: Session, nowMs: number): boolean {
     const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
-    // Expire the session only if a quorum was still following this leader after the client had been
-    // silent for long enough. Otherwise a leader that is cut off would end sessions that its
-    // successor has taken over.
+    // At `silentToMs`, the client had been silent for long enough. Expire its session only if a
+    // quorum still followed this leader at that time or later. Otherwise this leader may be cut
+    // off, and the client may have moved its session to a new leader.
     if (this.#leading === undefined || this.#endMs - this.#leaseMs < silentToMs) return false
     if (!this.#options.pipeline().config.sessions.hasLockGuarantee) return true
     return !this.#leading.mayBeServed(session, nowMs)
@@ -311,8 +323,9 @@ export class Leases {
     } else if (othersMs !== undefined && longestMs !== undefined) {
       this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs)
     } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
-      // A leader of version 0.2 grants longer leases. If that leader is upgraded and restarts, it
-      // won't know that it granted them. So this member remembers how long those leases may last.
+      // A leader that runs zkcluster 0.2 grants longer leases than this version does. After an
+      // upgrade and a restart, that leader won't remember those leases. So this member remembers
+      // how long they may last.
       this.#memory.unlistedUntil(nowMs + this.#leaseMs)
     }
     this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
@@ -345,7 +358,8 @@ export class Leases {
     const nowMs = this.#options.nowMs()
     const granted = lost.lasting(nowMs)
     this.#leading = undefined
-    // There is no epoch to record if the role ended in the same consensus step that established it.
+    // The epoch is unknown if this member became leader and lost that role within one step of the
+    // consensus code. There is nothing to record in that case.
     if (epoch < 0) return
     this.#memory.inform(epoch, this.#announceLongest(undefined, nowMs), earlier.endMs)
     this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
@@ -353,7 +367,8 @@ export class Leases {
 
   #admit(link: LinkId, learner: LearnerLease, nowMs: number): void {
     const id = this.#options.peer.describe().learners.find(each => each.link === link)?.id
-    // The role has ended in the same step.
+    // The consensus code has already forgotten the learner if this member's role ended in the same
+    // step that sent UPTODATE.
     if (id === undefined) return
     learner.upToDateSent(id, nowMs)
     if (this.#role === 'leading') this.established()
@@ -363,8 +378,8 @@ export class Leases {
   }
 
   /**
-   * Reports a new observer to the leader. The leader must know of the observer before it confirms
-   * any session that the observer serves.
+   * Tells the leader that a new observer has connected to this observer master. The leader must
+   * know about the observer before the leader confirms any of the observer's sessions.
    */
   #reportObserver(observer: LearnerLease): void {
     const { introduction, member } = observer
@@ -393,8 +408,9 @@ export class Leases {
       return withNotes(sent, { 'lease-end': endMs })
     }
     const longestMs = this.#announceLongest(member, nowMs)
-    // The answer to this ping may give a member without a `server.N` line a new lease of full
-    // length.
+    // `other-leases` must also cover members without a `server.N` line. If one of them may hold a
+    // lease now, allow for a lease of full length, because the answer to this ping may let the
+    // leader renew that lease.
     const unlistedMs = this.#memory.unlistedEndMs > nowMs ? longestMs : 0
     return withNotes(sent, {
       'lease-end': endMs,
@@ -416,8 +432,8 @@ export class Leases {
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
     this.#long.answered(learner.member, learner.followedAtMs)
     this.#leading?.onPresent(learner, notes.observer ?? [], nowMs)
-    // Skip tiny renewals. Every sync causes pings, and most of them would extend the lease by next
-    // to nothing.
+    // Skip the renewal if it would hardly extend the lease. That is common, because every `sync`
+    // request causes extra pings.
     const gainMs = learner.followedAtMs + this.#leaseMs - this.#endMs
     if (gainMs > this.#options.zab.tickTimeMs / 8) this.#renewByQuorum()
   }
@@ -426,8 +442,9 @@ export class Leases {
     const learner = this.#learners.get(link)
     this.#learners.delete(link)
     if (learner?.member === undefined) return
-    // An archiver connects as a learner, but has neither a lease nor a `server.N` line. Don't count
-    // it as lost, or leaders would wait for a lease that it never had.
+    // A learner counts as lost if it may still be serving clients without a link. That never
+    // applies to an archiver, which has neither a lease nor a `server.N` line. If an archiver
+    // counted as lost, leaders would wait for the end of a lease that it never had.
     const isLost = mayStillServe && (learner.takesLease || this.#listed.has(learner.member))
     if (isLost) this.#observers.lose(learner)
     else this.#observers.remove(learner)
@@ -435,9 +452,9 @@ export class Leases {
   }
 
   /**
-   * Renews the leader's own lease, counting from the last time at which a quorum followed it. That
-   * is safe because a new leader needs a voter from the same quorum, so no new leader can have
-   * started before that time.
+   * Renews the leader's own lease. The lease counts from the last time at which a quorum is known
+   * to have followed this leader. No other leader can have been elected before that time, because
+   * it would have needed a voter from that quorum.
    */
   #renewByQuorum(): void {
     const { nowMs, peer, zab } = this.#options
@@ -452,8 +469,8 @@ export class Leases {
       peer.isQuorum(id => (followedAtMs.get(id) ?? NEVER) >= atMs),
     )
     const endMs = Math.max(...confirmed) + this.#leaseMs
-    // Until now this member was the only voter, so its lease had no end. Give it a lease of normal
-    // length, starting now.
+    // A lease without an end means that this member has been the only voter so far. Now that there
+    // are other voters, give it a lease of normal length, starting now.
     if (this.#endMs === FOR_EVER && endMs !== FOR_EVER) this.#setEnd(nowMs() + this.#leaseMs)
     else this.#extend(endMs)
   }
@@ -472,7 +489,7 @@ export class Leases {
   }
 }
 
-/** Whether `Leases` must see this packet. */
+/** Checks whether a packet can affect leases, and so must be passed to `Leases`. */
 export function concernsLeases(packet: QuorumPacket): boolean {
   const { type } = packet
   if (type === PacketType.ping || isIntroduction(packet)) return true

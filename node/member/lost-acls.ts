@@ -4,8 +4,8 @@ import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import { findLostAcls } from '../tree/lost-acls.ts'
 
 /**
- * Reports znodes whose ACL is lost. Call this when the member begins to serve a tree. Before that,
- * replay may still repair ACLs.
+ * Logs a warning if some znodes have lost their ACL. Call this when the member begins to serve a
+ * tree. Before that, replaying the log may still repair the ACLs.
  */
 export function recordLostAcls({ database, ports }: Pipeline, snapshots: SnapshotKeeper): void {
   const lost = findLostAcls(database.tree)
@@ -14,7 +14,7 @@ export function recordLostAcls({ database, ports }: Pipeline, snapshots: Snapsho
     affected: lostZnodesText(lost),
     remedy: LOST_ACL_REMEDY,
   })
-  // Take a new snapshot, to protect these znodes after a rollback. If a release before 0.4.0 loaded
-  // the old snapshot, it would give every client access to them.
+  // Take a new snapshot, to protect these znodes if the member is downgraded. If a release before
+  // 0.4.0 loaded the old snapshot, it would give every client access to them.
   snapshots.require()
 }

@@ -54,7 +54,7 @@ export function stateOf({ recovered, recent, lineage, epochs, records }: MemberD
   }
 }
 
-/** Recovers the database, and the newest entries of the log that led to it. */
+/** Recovers the database from disk, and also returns the newest log entries that were replayed. */
 export async function recoverWithRecent(
   recovery: RecoveryOptions,
   records: DiskRecords,

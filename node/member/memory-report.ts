@@ -6,8 +6,8 @@ import type { Pipeline } from '../pipeline/pipeline.ts'
 import { largestSubtree, type Subtree } from '../tree/largest-subtree.ts'
 
 /**
- * A shortage counts as over only below this share of the limit, so that usage hovering at the limit
- * doesn't flood the log.
+ * A memory shortage ends only when usage drops below this fraction of the limit. Otherwise usage
+ * that hovers around the limit would flood the log.
  */
 const LOW_WATERMARK = 0.95
 const TREE_REMEDY =
@@ -27,7 +27,7 @@ export class MemoryReport {
     this.#log = log
   }
 
-  /** Describes what the member refuses, as of the last check. */
+  /** Describes the memory shortage that the last check found. Undefined if there was none. */
   get problem(): string | undefined {
     const texts = [this.#clientText, this.#isTreeFull ? this.#treeText() : undefined]
     return texts.filter(text => text !== undefined).join('; ') || undefined

@@ -1,4 +1,7 @@
-/** Turns the events of election and quorum links into inputs of consensus. */
+/**
+ * Converts the events of the election and quorum connections into inputs for the consensus
+ * protocol.
+ */
 import type { Log } from '../../lib/base/ports.ts'
 import { readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
@@ -19,8 +22,8 @@ export class NetworkInputs implements NetworkEvents {
   readonly #parts: EnsembleParts
   readonly #log: Log
   /**
-   * Compares the snapshot that is being received with this member's former tree. It is set only if
-   * that tree was freed to make room for the snapshot.
+   * Checks whether the incoming snapshot can be a later state of this member's former tree. The
+   * field is set only if the former tree was freed to make room for the snapshot.
    */
   #comparison: TreeComparison | undefined = undefined
 
@@ -101,8 +104,8 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   /**
-   * Handles a notice, which is a PING packet that a learner sends on its own initiative. Consensus
-   * must not see it, because it would mistake the notice for the answer to a ping.
+   * Handles a notice, which is a PING packet that a learner sends on its own initiative. The notice
+   * isn't passed to the consensus protocol, which would mistake it for the answer to a ping.
    */
   #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
     const { leases, pipeline } = this.#parts

@@ -80,7 +80,7 @@ type RecoveryPorts = Pick<RecoveryOptions, 'disk' | 'compression' | 'timers' | '
   readonly crc32?: Crc32
 }
 
-/** Whether the configuration at the start names a voter other than this member. */
+/** Checks whether the configuration that this member started with has any other voter. */
 export function hasOtherVoters({ quorum }: Config): boolean {
   return (
     quorum !== undefined && votersOf(quorum.membership).some(({ id }) => id !== quorum.serverId)
@@ -102,8 +102,8 @@ export function recoveryOptions(
     clock: ports.clock,
     log: ports.log,
     newDatabase: () => newDatabase(config, seed, ports.crc32),
-    // Write the configuration into `/zookeeper/config` of a new database. An Apache server that
-    // later takes over this directory serves that znode as it finds it in the snapshot.
+    // Write the configuration into `/zookeeper/config` of a new database. If an Apache server later
+    // starts on this directory, it serves that znode unchanged from the snapshot.
     onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
     // A standalone server always accepts an empty directory, because there is no other member that
@@ -158,8 +158,8 @@ export function zabOptions(
 }
 
 /**
- * The lower bound of the leader's timeout. A healthy process can pause for several hundred
- * milliseconds, however short a tick is.
+ * The minimum value of `leader.timeoutMs`. It doesn't depend on the tick time, because even a
+ * healthy process can pause for several hundred milliseconds.
  */
 const LEADER_TIMEOUT_LEAST_MS = 1000
 
@@ -169,8 +169,9 @@ function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): number {
 }
 
 /**
- * Returns a random ensemble id of 62 bits. It is never 0, even when its lowest bit, which marks an
- * id as final, is cleared.
+ * Returns a random ensemble id of 62 bits, with the two lowest bits set. The lowest bit marks an id
+ * as final, meaning that no later leader may choose another one. The second-lowest bit keeps the id
+ * from becoming 0 if that mark is cleared.
  */
 export function freshId(random: Random): bigint {
   const half = 2 ** 31

@@ -13,7 +13,9 @@ import type { Entry, LinkId } from '../zab/inputs.ts'
 
 /** Events for the member. They are never delivered synchronously from within a call. */
 export interface NetworkEvents {
-  /** The content of a frame of an election connection. */
+  /**
+   * Called when a message arrives on an election connection. `content` is the payload of its frame.
+   */
   onNotification(from: PeerId, content: Uint8Array): void
   onPeerUp(peer: PeerId): void
   onPeerDown(peer: PeerId): void
@@ -51,9 +53,9 @@ export interface LinkTraffic {
   readonly queuedBytes: number
   readonly packetsReceived: number
   readonly packetsSent: number
-  /** REQUEST packets among those received. */
+  /** The number of REQUEST packets received. */
   readonly requests: number
-  /** Zxid of the last packet sent that has one. */
+  /** The zxid of the last packet sent. Packets without a zxid are ignored. */
   readonly lastZxid: Zxid
 }
 
@@ -67,35 +69,38 @@ export interface ObserverLink {
 /** The port on which a member accepts links: as leader or as observer master. */
 export type LinkPort = 'quorum' | 'observerMaster'
 
-/** The memory that links may fill. */
+/** Controls how much memory the links between members may use. */
 export interface NetworkMemory {
   /** Creates the database for an incoming snapshot. */
   readonly newDatabase: () => Database
   /** A link is closed when more than this many bytes are queued for its other end. */
   readonly backlogBytes: () => number
   /**
-   * Whether the quorum commits faster than this member's disk writes. While that is true, the
-   * member stops reading from its links.
+   * Returns true if this member's disk can't keep up with the quorum's commits. The member stops
+   * reading from its links until the disk catches up.
    */
   readonly isLogBehind: () => boolean
 }
 
 export interface Network extends DelayNetwork {
   /**
-   * Binds the election port, and starts delivering events. Rejects when the port cannot be bound.
-   * `lastSeen` returns the configuration last seen: this member also connects to the addresses that
-   * it lists.
+   * Binds the election port, and starts delivering events. Rejects if the port can't be bound.
+   * `lastSeen` returns the newest configuration that this member has seen, which may be
+   * uncommitted. The member also connects to the addresses in that configuration.
    */
   start(events: NetworkEvents, lastSeen: () => Membership): Promise<void>
   /** Sends a notification. If several wait for the same peer, only the newest is sent. */
   notify(to: PeerId, content: Uint8Array): void
-  /** Opens a link to this port of a member. */
+  /** Opens a link to the member and port that `call` names. */
   connect(call: Call): void
-  /** Accepts learners on this port and on no other. */
+  /** Accepts learners only on `port`, or stops accepting them if `port` is undefined. */
   listen(port: LinkPort | undefined): void
   /** Adds the packets to the link's send queue. They are sent by the next `flush`. */
   send(link: LinkId, packets: readonly QuorumPacket[]): void
-  /** Sends SNAP, the tree and the signature. Later packets are queued behind them. */
+  /**
+   * Sends a SNAP packet, the serialized tree, and the signature string that ends a snapshot. Later
+   * packets are queued behind them.
+   */
   sendSnapshot(link: LinkId, zxid: Zxid, tree: TreeWriter, isCompressed: boolean): void
   /**
    * Sends a PROPOSAL and a COMMIT for each entry, compressed if the link is slow. Later packets are
@@ -107,8 +112,8 @@ export interface Network extends DelayNetwork {
   traffic(link: LinkId): LinkTraffic | undefined
   resetTraffic(link: LinkId): void
   /**
-   * Writes the queued packets, with one write per link. That happens at once if `isUrgent`, and
-   * otherwise when all input that arrived at the same time has been handled.
+   * Writes the queued packets, with one write per link. If `isUrgent` is true, they are written at
+   * once. Otherwise they are written after the current batch of input has been handled.
    */
   flush(isUrgent: boolean): void
   /** Applies a change of the members or their addresses. */

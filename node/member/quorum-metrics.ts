@@ -32,7 +32,8 @@ export class QuorumMetrics {
   became(role: Role): void {
     const nowMs = this.#clock.monotonicMs()
     if (role === 'looking') {
-      // The loss of a role is reported twice: when the role ends, and when the election begins.
+      // Count each loss of a role once, although `looking` is reported twice: when the role ends,
+      // and when the election begins.
       if (this.#role !== 'looking') this.#metrics.looking_count.value++
       this.#unavailableSinceMs ??= nowMs
     } else {
@@ -56,7 +57,7 @@ export class QuorumMetrics {
 
   /**
    * Counts the proposals that a follower has just received and is about to log. `wallMs` is the
-   * wall-clock time of the current turn.
+   * current wall-clock time.
    */
   proposed(entries: readonly Entry[], wallMs: number): void {
     if (this.#role !== 'following') return
@@ -82,7 +83,7 @@ export class QuorumMetrics {
     observe(this.#metrics.commit_propagation_latency, entries, wallMs)
   }
 
-  /** Counts an event of consensus under Apache's metric name. */
+  /** Adds an event of the consensus protocol to the metric that Apache has for that event. */
   count({ what, running }: Extract<Effect, { do: 'count' }>): void {
     const metrics = this.#metrics
     if (what === 'voterLost') {

@@ -10,7 +10,7 @@ export interface RecentLimits {
 
 type RecentHistory = NonNullable<DurableState['recent']>
 
-/** The newest entries that recovery has replayed. */
+/** Collects the newest transactions while the transaction log is replayed. */
 export class RecentEntries {
   readonly #limits: RecentLimits
   #entries: Entry[] = []
@@ -35,9 +35,9 @@ export class RecentEntries {
   }
 
   /**
-   * Returns the entries for `DurableState.recent`. Their `base`, the zxid before the first entry,
-   * must be a real transaction, or a search of the log wouldn't find it. We can't simply subtract 1
-   * from the first entry's zxid, because that entry may be the first of its epoch.
+   * Returns the entries for `DurableState.recent`, together with `base`, the zxid before the first
+   * entry. `base` is later looked up in the transaction log, so it must be the zxid of a real
+   * transaction. The first entry's zxid minus 1 isn't one if that entry begins an epoch.
    */
   of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {
     const [first] = this.#entries

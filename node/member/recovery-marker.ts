@@ -24,8 +24,9 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
 
 /**
  * Starts the member, and runs a recovery if the file `recover` exists. The file is read before the
- * start, because a member that had begun to follow a leader would recover the leader's data instead
- * of its own. The file triggers only one recovery, and has no effect on later starts.
+ * member starts. Otherwise the member might first sync with a leader, and the recovery would keep
+ * the leader's data instead of the member's own. The file triggers only one recovery, and has no
+ * effect on later starts.
  */
 export async function startOrRecover(
   ensemble: Recoverable,

@@ -5,14 +5,13 @@ import type { LogRecord } from '../storage/txn-log.ts'
 import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
 
 /**
- * The terms that are found while the transaction log is replayed. A term is the range of
- * transactions of one epoch. These terms are newer and more reliable than those in the file
- * `lineage`.
+ * Collects terms while the transaction log is replayed. A term is the range of transactions of one
+ * epoch. The file `lineage` lists terms too, but those from the log are newer and more reliable.
  */
 export class ReplayedTerms {
   /**
-   * The first transaction of each epoch, with the zxid before it. `previous` is undefined if the
-   * transaction directly follows the snapshot.
+   * The first transaction of each epoch. `previous` is the zxid of the transaction before it, or
+   * undefined if it directly follows the snapshot.
    */
   readonly #firsts: { zxid: Zxid; bytes: Uint8Array; previous: Zxid | undefined }[] = []
   #last: Zxid | undefined = undefined

@@ -9,11 +9,12 @@ import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * Reads a snapshot into `database`, which is empty, and verifies its checksums. Rejects with
- * JuteError for a damaged stream. Unlike Apache, it also accepts a compressed snapshot, which the
- * backup command returns if compression is configured. If the snapshot was written while its tree
- * changed, it logs a warning, because such a snapshot is complete only together with the
- * transaction log that follows it.
+ * Reads a snapshot into the empty `database`, and verifies the snapshot's checksums. Rejects with
+ * JuteError if the stream is damaged. Unlike Apache, this function also accepts a compressed
+ * snapshot, which the backup command returns if compression is configured.
+ *
+ * Logs a warning if the tree was changing while the snapshot was written. Such a snapshot is
+ * incomplete without the transaction log that follows it.
  */
 export async function readRestored(
   body: AsyncIterable<Uint8Array>,
@@ -36,8 +37,8 @@ export async function readRestored(
 }
 
 /**
- * Ends the stream with an error when the member cannot hold `database` in addition to its current
- * tree.
+ * Passes the chunks of `body` through while they are loaded into `database`. Throws if `database`
+ * and the member's current tree don't fit into memory together.
  */
 export async function* withinMemory(
   body: AsyncIterable<Uint8Array>,
@@ -58,11 +59,13 @@ export async function* withinMemory(
 }
 
 /**
- * Replaces the tree of a standalone member with a restored one, which becomes the newest state. The
- * restored tree gets a new zxid and a snapshot on disk, so that neither a client nor the next start
- * sees an older state afterwards. Clients are disconnected; those whose session is in the snapshot
- * can continue. If this function rejects, no client is served any more. New transactions would
- * build on a tree that isn't on disk, so the next start couldn't replay them.
+ * Replaces the tree of a standalone member with a restored tree. The restored tree gets a zxid
+ * above all earlier ones, and is written to a snapshot. That makes it the newest state, both for
+ * clients and after a restart. All clients are disconnected. They can resume their sessions if
+ * those are in the restored data.
+ *
+ * If this function rejects, the member must not serve clients again, because the restored tree may
+ * not be on disk. New transactions that build on that tree couldn't be replayed after a restart.
  */
 export async function restore(
   database: Database,

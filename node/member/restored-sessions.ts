@@ -1,8 +1,9 @@
 /**
- * Closes the sessions that are stored in a restored backup or a copied data directory. Their
- * clients belong to the original ensemble, or have seen writes that the backup lacks. If its
- * session survived, such a client would continue as if it still held its locks. So the first leader
- * closes them all. All sessions are also closed after a recovery that may have dropped writes.
+ * Closes the sessions that are stored in a restored backup or a copied data directory. The clients
+ * of these sessions belong to the original ensemble, or have seen writes that the backup lacks. If
+ * the sessions survived, those clients would act as if they still held their locks. So the first
+ * leader closes all of these sessions. All sessions are also closed after a recovery that may have
+ * dropped writes.
  */
 import { epochOf, type SessionId } from '../../lib/wire/ids.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -12,9 +13,10 @@ import { readEpoch } from '../storage/epoch-files.ts'
 import type { Database } from '../tree/database.ts'
 
 /**
- * The file with the epoch after which a restored ensemble begins. It lies next to the epoch files,
- * and has their format. The file has no effect once the disk holds a later transaction, so it is
- * never removed.
+ * The name of the file that marks a data directory as restored. It holds an epoch, and the restored
+ * ensemble begins with a later one. The file is stored next to the epoch files, and has the same
+ * format. It is never removed, because it has no effect once the disk holds a transaction from a
+ * later epoch.
  */
 export const RESTORED_EPOCH_FILE = 'restoredEpoch'
 
@@ -29,8 +31,8 @@ export async function readRestoredSessions(
 }
 
 /**
- * Closes the restored sessions, unless an earlier leader has done so. A leader calls this before it
- * reads any request.
+ * Closes the sessions that came from restored data, unless an earlier leader has done so. A leader
+ * calls this before it reads any request.
  */
 export function closeRestoredSessions(
   pipeline: Pipeline,

@@ -1,6 +1,7 @@
 /**
- * Reports that the member holds set-aside data, which is a copy that it made of its files before
- * overwriting them. The report continues until an administrator removes the copy's folder.
+ * Warns while the member has set-aside data. That is a copy of the member's files, which the member
+ * made before it overwrote them. The warning is repeated until an administrator removes the folder
+ * with the copy.
  */
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import type { Disk } from '../storage/disk.ts'
@@ -27,8 +28,8 @@ export class SetAsideWatch {
   }
 
   /**
-   * Looks for folders, and never rejects. If the directory can't be read, the previous result is
-   * kept.
+   * Looks for folders with set-aside data. If the directory can't be read, the previous result is
+   * kept. It never rejects.
    */
   async check(): Promise<void> {
     if (this.#isChecking) return

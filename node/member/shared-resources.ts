@@ -1,7 +1,7 @@
 /**
- * Coordinates three things between the members, through extra fields in their pings rather than
- * through consensus: how large the tree may grow, how fast clients may write, and whose turn it is
- * to write a large snapshot. The leader makes all these decisions.
+ * Coordinates three things between the members: how large the tree may grow, how fast clients may
+ * write, and whose turn it is to write a large snapshot. The leader makes all these decisions. They
+ * don't go through consensus, but travel in extra fields of the pings, called notes.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -22,7 +22,10 @@ interface SharedResourcesOptions {
   readonly tree: () => TreeLimit
   readonly pace: () => WritePace
   readonly limits: VoterLimits
-  /** Called when `ask` starts to return true. */
+  /**
+   * Called when this member gets its turn to write a large snapshot. From then on, `ask` returns
+   * true.
+   */
   readonly onTurn: () => void
 }
 
@@ -31,16 +34,16 @@ export class SharedResources implements SnapshotTurn {
   #role: PeerDescription['role'] = 'looking'
   /** The notes of the newest ping on each link. */
   readonly #heard = new Map<LinkId, PingNotes>()
-  /** The limits that each learner was told last. */
+  /** The voters' tree size limits that were last sent to each learner. */
   readonly #sentLimits = new Map<LinkId, TreeLimits>()
   /**
-   * On the leader, the tickets of the members that are writing a snapshot or waiting to, oldest
-   * first.
+   * On the leader, the queue of members that are writing a snapshot or waiting to write one, oldest
+   * first. Each value is the member's request number (see `#ticket`).
    */
   readonly #tickets = new Map<LinkId, number>()
   /**
-   * The number that identifies this member's request for a turn to write a large snapshot. It is 0
-   * if the member is neither writing such a snapshot nor waiting to.
+   * The number of this member's request for permission to write a large snapshot. It is 0 unless
+   * the member is writing such a snapshot or waiting to write one.
    */
   #ticket = 0
   #lastTicket = 0
@@ -69,9 +72,9 @@ export class SharedResources implements SnapshotTurn {
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
     const { 'tree-room': capacity, 'snapshot-ticket': ticket = 0 } = notes
-    // We recognise an Apache learner because it echoes the leader's ping notes. It may have
-    // replaced a zkcluster member with the same id, in which case we must forget that member's tree
-    // size limit.
+    // An Apache learner echoes the extra fields of the leader's ping, so we recognise it by the
+    // field `tree-limit` in its first answer. It may have replaced a zkcluster member with the same
+    // id. So we must forget any tree size limit that is stored for that id.
     const isApache = before === undefined && notes['tree-limit'] !== undefined
     if (isApache || (capacity !== undefined && capacity !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
@@ -88,9 +91,10 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Called when too many writes have piled up in this link's queue while a snapshot was being sent.
-   * Returns whether client writes will be throttled during the next attempt to send it. They aren't
-   * throttled for an observer, because an observer on a slow link must not slow the ensemble down.
+   * Called when sending a snapshot to a learner has taken so long that too many new writes are
+   * queued for that learner. If the learner is a voter, client writes are throttled during the next
+   * attempt to send the snapshot, and the result is true. Writes aren't throttled for an observer,
+   * because an observer on a slow link must not slow the ensemble down.
    */
   onBacklogFull(link: LinkId, backlogBytes: number): boolean {
     const { committedConfig, learners } = this.#options.describe()
@@ -114,14 +118,18 @@ export class SharedResources implements SnapshotTurn {
     return limits.smallest(voters.filter(id => id !== me))
   }
 
-  /** The notes for a ping from a leader or an observer master. */
+  /**
+   * Returns the notes (extra fields) for a ping that this leader or observer master sends to a
+   * learner.
+   */
   notesForLearner(link: LinkId): PingNotes {
     const { limits, me, tree } = this.#options
     limits.set(me, tree().ownBytes)
     const { all } = limits
     const { bytesPerSecond } = this.#options.pace()
-    // Keep sending the limits until the learner has answered a ping. A learner that is still being
-    // synchronised doesn't read the notes.
+    // Send the voters' tree size limits only if the learner doesn't know them yet. They count as
+    // known only after the learner has answered a ping, because a learner ignores the extra fields
+    // in pings while it is being synchronised.
     const isKnown = this.#sentLimits.get(link) === all
     if (this.#heard.has(link)) this.#sentLimits.set(link, all)
     return {
@@ -132,7 +140,10 @@ export class SharedResources implements SnapshotTurn {
     }
   }
 
-  /** Acts on the leader's newest ping, and returns the notes for the answer. */
+  /**
+   * Applies the notes (extra fields) of the leader's newest ping. Returns the notes to send in the
+   * reply to that ping.
+   */
   notesForLeader(link: LinkId): PingNotes {
     const { limits } = this.#options
     const tree = this.#options.tree()

@@ -29,8 +29,9 @@ export interface SpaceWatchOptions {
   /** Called when `isShort` has changed. */
   readonly onChange: () => void
   /**
-   * Whether other voters can serve while this member can't write its transaction log. If so, it
-   * needs no ballast, the file that reserves space for emergencies.
+   * Whether other voters can serve while this member can't write its transaction log. If so, this
+   * member needs no ballast file. That file occupies disk space, so that deleting it frees space in
+   * an emergency.
    */
   readonly hasOthers: () => boolean
 }
@@ -67,7 +68,7 @@ export class SpaceWatch {
     return this.#waiting.length > 0
   }
 
-  /** Counts bytes that go to the log. */
+  /** Subtracts the bytes that are written to the transaction log from the estimated free space. */
   logged(bytes: number): void {
     this.#freeBytes -= bytes
     if (this.#freeBytes < this.#reserveBytes && !this.#isShort) this.#judge()
@@ -104,7 +105,10 @@ export class SpaceWatch {
     for (const resolve of this.#waiting.splice(0)) resolve(hasSpace)
   }
 
-  /** Checks the disk space: at intervals, and when a snapshot has found no space. Never rejects. */
+  /**
+   * Checks the free disk space. It is called periodically, and when a snapshot has failed for lack
+   * of space. It never rejects.
+   */
   async check(): Promise<void> {
     if (this.#isChecking) return
     this.#isChecking = true
@@ -144,7 +148,8 @@ export class SpaceWatch {
   }
 
   /**
-   * Whether one of the two volumes has no space even for a small file, such as that of an epoch.
+   * Whether the log volume or the snapshot volume is too full even for a small file, such as
+   * `currentEpoch`.
    */
   get #isFull(): boolean {
     return this.scarcest !== undefined && this.scarcest.freeBytes < SMALL_FILES_BYTES
@@ -171,8 +176,8 @@ export class SpaceWatch {
   }
 
   /**
-   * Deletes the ballast, and returns true if there was any. It may have been left by an earlier
-   * process.
+   * Deletes the ballast file, which reserves disk space, and returns true if the file existed. It
+   * checks the disk, because an earlier process may have written the file.
    */
   async #dropBallast(): Promise<boolean> {
     const { disk, dirs } = this.#options

@@ -18,9 +18,12 @@ export interface StallWatchOptions {
     | undefined
   /** The newest committed transaction. */
   readonly committed: () => Zxid
-  /** A longer write counts as stalled. */
+  /** A write that takes longer than this counts as stalled. */
   readonly thresholdMs: number
-  /** The part of a write's duration that pauses of the process may explain. */
+  /**
+   * Returns how much of a write's duration may be due to pauses of the process. That time doesn't
+   * count towards the threshold.
+   */
   readonly excusedMs?: () => number
 }
 
@@ -28,12 +31,16 @@ export class StallWatch {
   readonly #options: StallWatchOptions
   /** Where the log ended at the last check. */
   #durableZxid: Zxid | undefined = undefined
-  /** The age of the current write at its last warning, or undefined if it hasn't caused one. */
+  /**
+   * How long the current write had been running at the last warning about it. Undefined if there
+   * has been no such warning.
+   */
   #warnedAtMs: number | undefined = undefined
   /**
-   * For how long the ensemble has been committing transactions that this member's current write
-   * hasn't stored yet. The value stays low if the other voters' disks are just as slow, in which
-   * case another leader would be no better.
+   * How long this member's log write has been stuck while the ensemble has committed newer
+   * transactions without it. A leader uses this value to decide whether to hand over. The value
+   * stays low if the other voters' disks are just as slow, and another leader would then be no
+   * better.
    */
   overtakenMs = 0
 
@@ -52,8 +59,9 @@ export class StallWatch {
   }
 
   /**
-   * Call this every `intervalMs`. `overtakenMs` is measured by counting calls, so a pause of the
-   * process doesn't add to it.
+   * Updates `overtakenMs`, and logs a warning if the current write has stalled. Call this every
+   * `intervalMs`. The method adds `intervalMs` to `overtakenMs` instead of reading the clock, so
+   * that a pause of the process isn't counted.
    */
   check(intervalMs: number): void {
     const { log, dir, writer, committed } = this.#options

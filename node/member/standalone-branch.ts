@@ -1,8 +1,8 @@
 /**
- * When a standalone server runs on the data of an ensemble member, it begins a separate history.
- * Apache continues with the ensemble's zxids, so the ensemble later mistakes the standalone
- * transactions for its own. We give the standalone run a new epoch and a new ensemble id, so that
- * the other members can recognise its history as different.
+ * When a standalone server runs on the data of an ensemble member, it begins a separate history. An
+ * Apache server continues with the ensemble's zxids in that case, so the ensemble later mistakes
+ * the standalone transactions for its own. We give the standalone run a new epoch and a new
+ * ensemble id, so that the other members can recognise its history as different.
  */
 import { epochOf, hex, makeZxid, type Zxid } from '../../lib/wire/ids.ts'
 import { type Txn, writeTxn } from '../../lib/wire/records/txn.ts'
@@ -18,10 +18,13 @@ import { recoverStandalone } from './standalone-recovery.ts'
 
 export interface StandaloneDisk {
   readonly recovered: Recovered
-  /** The next transaction follows this zxid. */
+  /** The zxid that comes just before the first transaction that this server will propose. */
   readonly lastProposed: Zxid
   readonly lastLogged?: LastLogged | undefined
-  /** Receives the first transaction of a run that begins a history of its own. */
+  /**
+   * Call this function with the first new transaction. It is defined only if a standalone server
+   * starts a separate history on the data of an ensemble member.
+   */
   readonly onFirst?: (txn: Txn) => void
 }
 
@@ -56,8 +59,9 @@ export async function openStandaloneDisk(
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)
   await writeEpoch(disk, dir, EPOCH_FILES.current, epoch)
   log.info('the data of an ensemble member continues standalone', { zxid: hex(lastZxid), epoch })
-  // The ensemble may later begin an epoch with the same number. So record our first transaction,
-  // which distinguishes the two histories even after it has been purged from the log.
+  // The ensemble may later begin an epoch with the same number as ours. So record our first
+  // transaction in the file `lineage`, which lists the recent epochs. The two histories can then be
+  // told apart even after that transaction has been purged from the log.
   const onFirst = (txn: Txn): void => {
     const writer = new Writer()
     writeTxn(writer, txn)

@@ -1,6 +1,6 @@
 /**
- * A standalone server doesn't start if its transaction log is lost, because it has no leader that
- * could send it the missing transactions.
+ * Loads the data of a standalone server at start-up. The server refuses to start if its transaction
+ * log is lost, because it has no leader that could send it the missing transactions.
  */
 import { hex, NO_ZXID } from '../../lib/wire/ids.ts'
 import type { DiskRecords } from '../storage/disk-records.ts'
@@ -15,7 +15,11 @@ interface StandaloneRecovery {
   readonly lastLogged: LastLogged
 }
 
-/** Like `recover`. A refusal leaves the disk unchanged, so that the next start refuses too. */
+/**
+ * Loads the data with `recover`, after checking that the transaction log isn't lost. If the log is
+ * lost and the administrator hasn't accepted that, this function rejects. It then leaves the disk
+ * unchanged, so that the next start is refused too.
+ */
 export async function recoverStandalone(
   { committed = NO_ZXID }: DiskRecords,
   options: RecoveryOptions,
@@ -30,7 +34,8 @@ export async function recoverStandalone(
     log.warn('the loss of the transaction log is accepted', { loss })
   }
   const recovered = await recover(options)
-  // `lastZxid` is -1 for an empty directory with db.autocreate=false.
+  // Raise a negative zxid to `NO_ZXID`. `recover` returns -1 for an empty directory if
+  // db.autocreate is false.
   const last = recovered.lastZxid > NO_ZXID ? recovered.lastZxid : NO_ZXID
   if (loss === undefined && acknowledged > last) {
     log.warn('acknowledged writes are dropped, because the transaction log no longer has them', {

@@ -25,8 +25,8 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
   const { connection } = asked
   const { body } = txn
   if (body.type === OpCode.closeSession) {
-    // No client requested these deletions, so they are recorded under the user of the server
-    // process.
+    // Closing a session deletes its ephemeral znodes. No client requested these deletions, so they
+    // are recorded under the user that runs the server process.
     for (const znode of body.paths ?? []) {
       pipeline.audit.record({
         session: txn.clientId,
@@ -61,7 +61,7 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
 type Described = Omit<AuditEvent, 'result'>
 
 /**
- * Describes the requested operation, whether or not it succeeded. Returns undefined if it isn't
+ * Describes the requested operation, even if it failed. Returns undefined if the operation isn't
  * audited.
  */
 function wantedBy({ type, frame }: AuditedRequest): Described | undefined {

@@ -1,6 +1,6 @@
 /**
- * Handles auth (100) and sasl (102), which never wait for a write (client.md "Authentication and
- * ACLs" and "SASL").
+ * Handles the requests auth (opcode 100) and sasl (opcode 102). Neither of them waits for a write
+ * to complete (client.md "Authentication and ACLs" and "SASL").
  */
 import { TOKEN_MAX_BYTES } from '../../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -16,8 +16,8 @@ import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
 /**
- * The limits for the number and length of a connection's ids. Every ACL check compares all of the
- * connection's ids, so too many ids would make the checks slow.
+ * The limits for the number and length of the auth ids that one connection may have. Every ACL
+ * check compares the ACL with all of these ids, so too many ids would make the checks slow.
  */
 export const AUTH_IDS_MAX: number = 100
 const AUTH_ID_CHARACTERS_MAX = 1000
@@ -115,7 +115,10 @@ function addIds(pipeline: Pipeline, connection: Connection, ids: readonly Id[]):
   if (missingAuth(pipeline, connection) === undefined) endTrial(pipeline, connection)
 }
 
-/** Handles one SASL step. Both sides send a `buffer token` until they are done. */
+/**
+ * Handles one step of a SASL login. The client and the server exchange tokens until the login is
+ * complete.
+ */
 export function handleSasl(
   pipeline: Pipeline,
   connection: Connection,
@@ -148,9 +151,10 @@ export function handleSasl(
 }
 
 /**
- * Spreads expensive SASL logins over time. Checking a thousand logins in one round of the event
- * loop would delay all other sessions. So `answer` may run in a later round, and the connection
- * waits until then. Returns whether the connection can take its next request right away.
+ * Spreads expensive SASL logins over time. Checking a thousand logins in one iteration of the event
+ * loop would delay all other sessions. So the callback `answer`, which checks the login, may run in
+ * a later iteration. The connection is paused until then. Returns whether the connection can take
+ * its next request right away.
  */
 function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boolean): boolean {
   let continues = false

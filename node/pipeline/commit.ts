@@ -45,13 +45,14 @@ export function deliver(pipeline: Pipeline, upTo: Zxid): void {
 }
 
 /**
- * Applies a transaction that the ensemble has committed, and replies if a client here asked for it.
- * While the member is between two roles, this is also called for transactions that aren't committed
- * yet (`isCommitted`).
+ * Applies a transaction that the ensemble has committed, and replies if a client of this member
+ * sent the request. While the member is between two roles, this is also called for transactions
+ * that aren't committed yet. `isCommitted` is then false.
  */
 export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
-  // A re-elected leader may still have to apply proposals from its former epoch. Those requests
-  // were abandoned, so they are treated like the transactions of another member.
+  // A re-elected leader may still have to apply its own proposals from its former epoch. No client
+  // waits for those proposals any more (`isAbandoned`), so they are treated like transactions from
+  // another member.
   if (entry instanceof WriteRequest && !entry.isAbandoned) {
     commitOwn(pipeline, entry)
   } else {
@@ -82,15 +83,16 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
   // Free the parts of the request that are no longer needed. The consensus code keeps this request
-  // in order to send it to learners, but counts only the log entry towards its memory limit.
+  // in order to send it to learners. Its memory limit counts only the log entry, so the other parts
+  // would be unaccounted for.
   request.frame = undefined
   if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
 
 /**
- * Applies a transaction that another member has prepared, and for which a client here may be
- * waiting. If it is not committed yet, it may still be undone, so that client gets no reply and its
- * connection closes.
+ * Applies a transaction that another member has prepared. A client of this member may be waiting
+ * for it. If `isCommitted` is false, the transaction may still be undone, so that client is
+ * disconnected without a reply.
  */
 function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): void {
   const found = pipeline.sentToLeader.askedBy(pipeline.sessions, txn)
@@ -100,9 +102,10 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   apply(pipeline, txn, asked !== undefined, false)
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
-  // If the leader has refused a write because its disk is full, this member refuses further writes
-  // itself for a while. It doesn't if the cause is memory, because the leader then still accepts
-  // some writes.
+  // If the leader has refused a write because its disk is full, this member refuses writes itself
+  // for a while. The leader sends the same error if it is short of memory, but it then still
+  // accepts some writes. So rule out that cause: the write must be small, and the tree must not be
+  // nearly full.
   const isSmall = found !== undefined && found.request.heavy === undefined
   if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
@@ -117,10 +120,10 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
 }
 
 /**
- * Handles a session that sent a sync and then a write, when the write is committed before the sync
- * is confirmed. The commit proves that a quorum has followed the leader since the sync arrived,
- * which is all that the sync waits for. So the sync and the reads behind it are answered first,
- * before the tree changes.
+ * Answers the syncs that a session sent before a write that has now been committed. A sync waits
+ * for proof that a quorum still followed the leader after the sync arrived. The commit of the later
+ * write proves that. So the sync and the reads behind it are answered now, before the write changes
+ * the tree.
  */
 function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: Waiting): void {
   for (let next = connection.waiting.peek(); next !== request; next = connection.waiting.peek()) {
@@ -135,11 +138,12 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
   const { body, zxid } = txn
   const isFailed = failureOf(body) !== undefined
   scratch.clear()
-  // The results are written while the transaction is applied, so that each Stat in a multi shows
-  // the znode right after its own operation.
+  // Serialize the result of each operation while the transaction is being applied. That way, each
+  // Stat in a multi shows the znode as it was right after that operation.
   const err = database.apply(txn, answers ? resultWriter(pipeline, body, isFailed) : undefined)
-  // A transaction from another member may fail to apply, because a fuzzy snapshot already contains
-  // it. This member's own transactions were checked against its tree, so they must always apply.
+  // A transaction from another member may fail to apply, if the tree was loaded from a fuzzy
+  // snapshot that already contains its change. This member's own transactions were checked against
+  // its tree, so applying them must always succeed.
   if (isOwn && err !== ErrorCode.ok) {
     failInvariant('what was checked before its proposal can be applied', { zxid, err })
   }
@@ -214,7 +218,8 @@ function answer(
     return
   }
   if (txn.body.type === OpCode.error) {
-    // As in Apache, a failed operation doesn't count as the connection's last one.
+    // As in Apache, the connection's statistics don't show a failed operation as its last
+    // operation.
     connection.stats.lastOperation = undefined
     sendHeader(pipeline, connection, xid, txn.zxid, txn.body.err)
   } else {
@@ -230,9 +235,10 @@ function answer(
 }
 
 /**
- * Answers the requests that waited behind a write, up to the next write. Stops early if the client
- * does not read its replies, if there is no room for a large reply, or if other clients come first.
- * With `isItsTurn`, the first request is served without waiting for other clients.
+ * Answers the requests that were queued behind a write, up to the next write. It stops early if the
+ * client isn't reading its replies, if there is no memory for a large reply, or if other clients
+ * must be served first. `isItsTurn` means that the `FairQueue` has just chosen this connection, so
+ * its first request doesn't wait for other clients.
  */
 export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTurn = false): void {
   const { limits } = pipeline
@@ -277,13 +283,13 @@ function isLong(request: Waiting): boolean {
 }
 
 /**
- * Whether none of the connection's remaining requests is a write. Only then may the member postpone
- * those requests. If a write were among them, it could be applied during the wait, and its reply
- * would be sent before the replies to the earlier requests.
+ * Checks that the connection's waiting requests include no write. The member may postpone those
+ * requests only in that case. Otherwise the write could be applied while the earlier requests are
+ * postponed, and its reply would overtake theirs.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
-  // In these two cases, a write may be added to `waiting` later: a throttled request, or a
-  // closeSession that `SessionCloser` has put off.
+  // A write may still join `connection.waiting` later. That can happen if the connection has a
+  // throttled request, or if `SessionCloser` has postponed the closing of its session.
   if (limits.throttled.has(connection) || connection.session?.isClosing === true) return false
   const { waiting } = connection
   for (let i = 0; i < waiting.length; i++) {

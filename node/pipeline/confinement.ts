@@ -1,7 +1,7 @@
 /**
- * Confines a SASL user to its subtrees (sasl.md "Subtrees"), even if the ACL of another znode
- * grants access. The check needs only the request, so a member can refuse it without asking the
- * leader.
+ * Confines a SASL user to the user's subtrees (sasl.md "Subtrees"), even if the ACL of a znode
+ * outside them grants access. The check looks only at the request, so a member can refuse a request
+ * without asking the leader.
  */
 
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -20,7 +20,10 @@ import type { Pipeline } from './pipeline.ts'
  */
 const PATH_AND_ACL_MAX_BYTES = 4096
 
-/** The error that refuses the request, or `ok`. The reader's position does not change. */
+/**
+ * Returns `ok` if the request stays within the subtrees, and otherwise the error with which to
+ * refuse it. The reader's position doesn't change.
+ */
 export function checkConfinement(subtrees: Subtrees, reader: Reader, type: number): ErrorCode {
   const { position } = reader
   try {
@@ -88,8 +91,9 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
       const { znode, flags } = create.read(reader, type)
       if (reader.position - position - znode.dataLength > PATH_AND_ACL_MAX_BYTES) return false
       const path = znode.pathOrNull ?? ''
-      // For a sequential znode, check the parent. If the path is the top of a subtree, the appended
-      // number would make it a sibling of that subtree, outside of it.
+      // For a sequential znode, check the parent instead of the path. The server appends a number
+      // to the path. If the path is the root of an allowed subtree, the new znode would be a
+      // sibling of that root, and so outside the subtree.
       return mayChange(subtrees, isSequentialMode(flags) ? parentOf(path) : path)
     }
     case OpCode.delete:

@@ -31,16 +31,16 @@ export interface Transport {
   /** Sends bytes[0, length). Returns true if the bytes may be reused at once. */
   send(bytes: Uint8Array, length: number): boolean
   /**
-   * Sends the parts in one write without copying them. The result means the same as that of `send`.
-   * It is only called while nothing is queued. If it returns false, the transport's owner calls
-   * `Pipeline.drained` once the parts have been sent. A transport that has to copy anyway, such as
-   * TLS, doesn't implement this method.
+   * Sends the parts in one write without copying them. Like `send`, it returns true if the bytes
+   * may be reused at once. If it returns false, the code that created the transport calls
+   * `Pipeline.drained` after the parts have been sent. The method is called only while no output is
+   * queued. A transport that has to copy anyway, such as TLS, doesn't implement it.
    */
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
   /**
-   * The bytes that the operating system hasn't accepted yet. If this number reaches
-   * `SMALL_OUTPUT_BYTES`, the transport's owner must call `Pipeline.drained` once those bytes have
-   * been sent.
+   * Returns the number of bytes that the operating system hasn't accepted for sending yet. If this
+   * number reaches `SMALL_OUTPUT_BYTES`, the code that created the transport must call
+   * `Pipeline.drained` after those bytes have been sent.
    */
   queuedBytes(): number
   /** The number of bytes that the transport has received while it was paused. */
@@ -53,7 +53,10 @@ export interface Transport {
   destroy(): void
   /** Like `destroy`, but sends a TCP reset if there is a socket. */
   reset?(): void
-  /** If true, the transport's owner calls `MemoryBudget.forget` once the socket has closed. */
+  /**
+   * If true, the code that created this transport tells the memory budget when the socket has
+   * closed (`MemoryBudget.forget`). Until then, the socket's unsent output stays counted.
+   */
   readonly reportsClose?: boolean
 }
 
@@ -72,7 +75,7 @@ export interface Listener {
   readonly isReadOnly?: boolean
 }
 
-/** The watch tables that a watch is added to. */
+/** The kind of watch to set: a data watch, a child watch, or both. */
 export type WantedWatch = 'data' | 'child' | 'both'
 
 /** What connections need from the pipeline. */
@@ -83,7 +86,10 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly traffic: Pick<Traffic, 'notified'>
   readonly queue: FairQueue<Connection>
   readonly limits: {
-    /** The size of the connection's request that is waiting for admission. */
+    /**
+     * Returns the size of the request that a limit is currently holding back on this connection, if
+     * there is one.
+     */
     throttledBytes(connection: Connection): number
     readonly sessions: {
       readonly watchRefusal: (
@@ -109,7 +115,10 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
   wake(connection: Connection): void
   /** Restarts the timeout of the session. */
   touch(connection: Connection, session: Session): void
-  /** Like the methods of FrameHandler, but with the connection as an argument. */
+  /**
+   * `onFrame` and `onBadLength` are like the methods of `FrameHandler`, but also receive the
+   * connection.
+   */
   onFrame(connection: Connection, bytes: Uint8Array, start: number, end: number): boolean
   onBadLength(connection: Connection, length: number, bytes: Uint8Array): boolean
 }
@@ -151,8 +160,8 @@ export const Phase = {
 export type Phase = (typeof Phase)[keyof typeof Phase]
 
 /**
- * One client connection: its session, its identities and its pending requests. Sockets are behind
- * `Transport`, so that the simulator has connections too.
+ * One client connection, with its session, its identities and its pending requests. It uses its
+ * socket only through `Transport`, so that the simulator can create connections too.
  */
 export class Connection implements Watcher, FrameHandler, Holder {
   readonly remote: Remote
@@ -162,58 +171,71 @@ export class Connection implements Watcher, FrameHandler, Holder {
   readonly establishedAtMs: number
   phase: Phase = Phase.fresh
   session: Session | undefined = undefined
-  /** The session that the client wants to resume, while a learner asks its leader about it. */
+  /**
+   * The session that the client is trying to resume. It is set while this learner waits for the
+   * leader to validate the session.
+   */
   wanted: Pick<Session, 'id' | 'timeoutMs'> | undefined = undefined
-  /** The connection's identities. It has one of the scheme `ip` from the start. */
+  /**
+   * The identities that the client has for ACL checks. From the start, the list contains the
+   * client's address with the scheme `ip`.
+   */
   readonly ids: Id[]
-  /** The memory of the identities that the client has added. */
+  /** The memory used by the identities that the client has added to `ids`. */
   idBytes = 0
   /** The state of the SASL exchange. Undefined until the client sends its first SASL token. */
   sasl: SaslSide | undefined = undefined
-  /** Set if its SASL user is confined (`confinement.ts`). */
+  /**
+   * The subtrees that the client may access. Set only if its SASL user is confined to certain
+   * subtrees (`confinement.ts`).
+   */
   subtrees: Subtrees | undefined = undefined
-  /** Writes in flight and the requests behind them, oldest first. */
+  /** The writes in flight, and the later requests that have to wait for them, oldest first. */
   readonly waiting: Ring<Waiting> = new Ring()
   /** Whether the ConnectRequest had the read-only byte, which the reply must then carry too. */
   hasReadOnlyByte = false
   /** When the client was last heard from, by the monotonic clock. */
   heardAtMs: number
   /**
-   * When the client's last bytes arrived. That can be earlier than `heardAtMs`, because they may
-   * have waited while other clients were served.
+   * When the client's last bytes arrived. This can be earlier than `heardAtMs`, because the bytes
+   * may have waited while other clients were served.
    */
   cameAtMs: number
   /** When this connection last restarted its session's timeout, by the monotonic clock. */
   touchedAtMs = 0
   /**
-   * Set while a learner must hold back output until its leader has confirmed that the session is
-   * alive (`SendGate`).
+   * Set while this learner is unsure whether the session is still alive. The learner then withholds
+   * output until the leader confirms the session (`SendGate`).
    */
   doubt: { isAsked: boolean } | undefined = undefined
   readonly output: Output<Connection>
   /** Whether `drop` has been called. */
   isDropped = false
   /**
-   * The reason why the socket was lost. It is set only if the connection was waiting in the
-   * `FairQueue` at the time. The connection then gets one last turn to execute requests that had
-   * already arrived, and is closed after that turn.
+   * The reason why the socket was lost, if that happened while the connection was waiting in the
+   * `FairQueue`. The connection then gets one last turn to execute the requests that had already
+   * arrived, and is closed after that turn.
    */
   brokenBy: string | undefined = undefined
   readonly usage: Usage = new Usage()
-  /** The total weight of this connection's heavy requests in flight (`Limits.weigh`). */
+  /**
+   * The estimated memory of this connection's requests in flight, in bytes. Small requests aren't
+   * counted (`Limits.weigh`).
+   */
   weight = 0
   /** A set of `Pause` bits. */
   #pauses = 0
   #isSocketPaused = false
   /**
-   * Received chunks that wait for the connection's turn in the `FairQueue`. `#chunkBytes` is their
-   * memory. They come after the bytes in `#cutter`.
+   * The chunks of bytes from the socket that are waiting for the connection's turn in the
+   * `FairQueue`. They are processed after the bytes in `#cutter`, which splits the input into
+   * requests. `#chunkBytes` is the memory that the chunks use.
    */
   #chunks: Uint8Array[] | undefined = undefined
   #chunkBytes = 0
   /**
-   * Bytes that were received while the connection was held back. They come after `#chunks`.
-   * Undefined while there are none.
+   * Bytes that were read from the socket while the connection was paused. They are processed after
+   * `#chunks`. Undefined if there are none.
    */
   #readAhead: ReadAhead | undefined = undefined
   #isHungUp = false
@@ -264,9 +286,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Takes bytes from the socket. `chunk` may be kept without being copied. A ConnectRequest, a
-   * four-letter word and the first parts of a long request are handled at once, even if other
-   * clients are waiting to be served.
+   * Handles a chunk of bytes from the socket. The connection may keep `chunk` without copying it.
+   * On a busy member, complete requests wait for their turn. A ConnectRequest, a four-letter word
+   * and an incomplete request are handled at once.
    */
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
@@ -305,8 +327,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Stops processing requests from this connection. The client may close its sending side and still
-   * wait for output.
+   * Stops processing requests from this connection. The connection then stays open even if the
+   * client closes its sending side, because the client may still be waiting for output.
    */
   stopFrames(): void {
     this.#cutter.pause()
@@ -318,8 +340,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
     const cutter = this.#cutter
     cutter.resume()
     while (this.#chunks !== undefined && !cutter.isPaused) this.#takeChunk(this.#chunks)
-    // The remaining chunks arrived later than those just taken, so move their arrival time forward.
-    // Otherwise the measured latency of a client that sends continuously would grow without end.
+    // The remaining chunks arrived later than the chunks that were just processed, so advance the
+    // recorded arrival time. Otherwise the measured latency would keep growing for a client that
+    // sends continuously.
     if (this.#chunks !== undefined) this.cameAtMs = Math.max(this.cameAtMs, this.heardAtMs)
     while (this.#readAhead !== undefined && !cutter.isPaused) {
       const chunk = this.#readAhead.take()
@@ -344,13 +367,15 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Called when the client has closed its side. The connection ends once all frames that arrived
-   * before have been taken. On a busy member, closing waits for the connection's turn in the
-   * `FairQueue`, because thousands of clients may leave at the same time.
+   * Called when the client has closed its side. The connection ends after all requests that have
+   * already arrived are processed. On a busy member, the connection waits for its turn in the
+   * `FairQueue` before it closes, because thousands of clients may leave at the same time.
    */
   hangUp(): void {
     this.#isHungUp = true
-    // Otherwise the idle connections that a reconnect storm leaves behind would overtake requests.
+    // Give the connection the lowest priority in the `FairQueue`. The queue normally favours
+    // connections that have used little time. After a reconnect storm, closing the many idle
+    // connections would then delay other clients' requests.
     this.usage.joinCrowd()
     if (!this.#cutter.isPaused && !this.yieldIfBusy()) this.close('the client closed its side')
   }
@@ -367,8 +392,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Removes one reason to pause. If it was the last, the requests that have arrived meanwhile are
-   * taken.
+   * Removes one reason for pausing. If no other reason is left, the connection continues with the
+   * requests that arrived during the pause.
    */
   resume(reason: Pause): void {
     if (!this.isPausedFor(reason)) return
@@ -411,8 +436,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Pauses or resumes the socket. The socket is paused whenever the connection is, unless the
-   * member has to read ahead (`read-ahead.ts`).
+   * Pauses or resumes reading from the socket. Reading stops while the connection is paused, unless
+   * the member must keep reading to avoid a deadlock (`read-ahead.ts`). If the connection is only
+   * waiting for its turn in the `FairQueue`, reading continues until `QUEUED_MAX_BYTES` are
+   * buffered.
    */
   adjustReading(): void {
     const isFull = this.isQueued && this.unreadBytes >= QUEUED_MAX_BYTES
@@ -424,9 +451,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Whether to keep reading from the socket although the connection is paused. The member starts to
-   * read ahead only when the socket's send buffer is full. That is the only pause that can
-   * deadlock, because all other pauses end without the client having to read anything.
+   * Whether to keep reading from the socket although the connection is paused. This starts only if
+   * the socket's send buffer is full, which can cause a deadlock: the member waits for the client
+   * to read, while the client may be waiting to finish a send. Pauses for other reasons can't
+   * deadlock, because they end even if the client reads nothing.
    */
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
@@ -461,7 +489,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return (this.#pauses & ~reason) !== 0
   }
 
-  /** The output for the next reply. */
+  /** Returns the writer to which the next reply is appended. */
   out(): Writer {
     return this.output.writer()
   }
@@ -525,8 +553,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Returns `ok` if the connection may set this watch, and otherwise the error. `isRestored` says
-   * that it comes from setWatches.
+   * Returns `ok` if the connection may set this watch, and an error code otherwise. `isRestored` is
+   * true if the client is restoring the watch with setWatches.
    */
   watchRefusal(
     watches: Watches,
@@ -546,8 +574,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Tries again to send withheld output at the end of the current `Pipeline.turn`, because the
-   * `SendGate` may have opened.
+   * Schedules another attempt to send withheld output, because the `SendGate` may allow it now. The
+   * attempt is made at the end of the current `Pipeline.turn`.
    */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()
@@ -562,8 +590,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * The memory of waiting requests. Writes in flight aren't included, because they outlive the
-   * connection and `Lanes` limits them.
+   * Returns the memory that the connection's waiting requests use. Writes in flight aren't
+   * included, because closing the connection wouldn't free their memory. They have their own limit
+   * (`Lanes`).
    */
   requestBytes(): number {
     const { transport, waiting } = this

@@ -1,7 +1,7 @@
 /**
- * Disconnects clients so that no client loses a request. The protocol has no way to tell a client
- * to use another member, so the timing matters. A connection is closed when it isn't waiting for a
- * reply, and its client is least likely to be sending a request.
+ * Disconnects clients without losing any of their requests. The protocol has no way to tell a
+ * client to use another member, so the timing matters. The member closes a connection when no reply
+ * is outstanding and the client is least likely to be sending a request.
  */
 import { type Connection, Phase } from './connection.ts'
 import { Pause } from './pause.ts'
@@ -10,13 +10,13 @@ import type { Pipeline } from './pipeline.ts'
 /** A client that was silent for this long is unlikely to send a request right now. */
 export const DRAIN_IDLE_MS = 100
 /**
- * If a client usually pauses at least this long after a reply, it is disconnected right after its
- * next reply, before it sends another request.
+ * If a client usually pauses at least this long between a reply and its next request, the member
+ * disconnects it right after a reply.
  */
 export const DRAIN_PAUSE_MS = 10
 /**
- * How long the member waits for a client to pause between requests. After that, a client that
- * always sends its next request at once is disconnected right after a reply. With luck, the client
+ * How long the member waits for a client to pause between requests. After this time, the member
+ * disconnects a client right after a reply, even if that client never pauses. With luck, the client
  * library notices the closed connection before it sends the next request.
  */
 export const DRAIN_PAUSE_WAIT_MS = 1000
@@ -74,7 +74,10 @@ export class IdleCloser {
   mayClose: (connection: Connection) => boolean = () => true
   readonly #pipeline: Pipeline
   readonly #connections: ReadonlySet<Connection>
-  /** When each connection got its last reply since this closer was created. */
+  /**
+   * The time of the latest reply on each connection. Only replies since this object was created are
+   * recorded.
+   */
   readonly #answeredMs = new Map<Connection, number>()
   readonly #startedMs: number
   readonly #reason: string
@@ -86,8 +89,8 @@ export class IdleCloser {
   #isReading = true
 
   /**
-   * Sets `pipeline.onFlushed` to this closer's callback, replacing the callback of any earlier
-   * closer.
+   * Registers this object's callback as `pipeline.onFlushed`. This replaces the callback of any
+   * earlier `IdleCloser`.
    */
   constructor(
     pipeline: Pipeline,
@@ -108,9 +111,10 @@ export class IdleCloser {
   }
 
   /**
-   * Closes the idle connections. Call it repeatedly, right after the sockets were read: a client
-   * that seems idle may already have sent a request. A client counts as idle after `idleMs` of
-   * silence. If it has had a reply since this closer was created, `afterReplyMs` applies instead.
+   * Closes the idle connections. A client counts as idle after `idleMs` of silence. For a client
+   * that has received a reply since this `IdleCloser` was created, the limit is `afterReplyMs`
+   * instead. Call this method repeatedly. Always call it right after the sockets were read, so that
+   * a client that has just sent a request doesn't look idle.
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
     const maxClosed = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
@@ -136,7 +140,7 @@ export class IdleCloser {
     for (const connection of this.#connections) connection.pause(Pause.drain)
   }
 
-  /** Leaves the remaining connections open. */
+  /** Stops closing connections, and leaves the remaining ones open. */
   stop(): void {
     if (this.#pipeline.onFlushed === this.#listener) this.#pipeline.onFlushed = undefined
   }
@@ -145,8 +149,8 @@ export class IdleCloser {
     if (!this.#hasNothingPending(connection)) return false
     if (!this.#isReading) return true
     const { heardAtMs, stats, transport, unreadBytes } = connection
-    // The client isn't idle if part of a request has arrived, or if a request is waiting for the
-    // connection's turn in the `FairQueue`.
+    // The client isn't idle if part of a request has arrived, or if a whole request is still unread
+    // because the connection is waiting in the `FairQueue`.
     if (unreadBytes + (transport.unreadBytes?.() ?? 0) > 0) return false
     return Math.max(heardAtMs, stats.lastResponseAtMs) <= sinceMs
   }
@@ -163,13 +167,14 @@ export class IdleCloser {
   #onFlushed(connection: Connection): void {
     if (!this.#connections.has(connection) || !this.mayClose(connection)) return
     const nowMs = this.#pipeline.time.nowMs
-    // Continue only after a real reply, because events and pings say nothing about when the client
-    // will send its next request.
+    // Continue only if the output included a reply to a request. Watch events and pings say nothing
+    // about when the client will send its next request.
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return
     const { heardAtMs } = connection
     const thinkTimeMs = heardAtMs - (this.#answeredMs.get(connection) ?? nowMs)
-    // If the reply took longer than the client usually pauses, the next request may follow at
-    // once.
+    // Estimate how long the client will stay idle. Take its pause before this request, and subtract
+    // the time that the member needed to reply. If the result is negative, the next request may
+    // follow at once.
     const idleForMs = thinkTimeMs - (nowMs - heardAtMs)
     this.#answeredMs.set(connection, nowMs)
     if (!this.#hasNothingPending(connection) || connection.unreadBytes > 0) return

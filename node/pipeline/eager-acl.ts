@@ -1,8 +1,8 @@
 /**
  * Implements enableEagerACLCheck. In an ensemble, the member that receives a write checks the ACL
- * against its own committed state before the write goes to the leader. Missing znodes, bad paths
- * and unreadable writes are left to the leader. A refusal is sent in request order, whereas
- * Apache's may overtake earlier replies.
+ * in its own committed tree, before the write goes to the leader. It leaves other errors to the
+ * leader: missing znodes, bad paths and malformed requests. The reply to a refused write is sent in
+ * request order. In Apache, that reply may overtake earlier ones.
  */
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'

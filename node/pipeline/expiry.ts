@@ -1,5 +1,6 @@
 /**
- * Expires sessions, and starts and stops the regular work of a role (client.md "Session expiry").
+ * Expires sessions. It also starts and stops the periodic tasks when the member's role changes
+ * (client.md "Session expiry").
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
@@ -12,7 +13,10 @@ import { proposeCloseSession } from './prepare.ts'
 import { Reaper } from './reaper.ts'
 import { SessionCloser } from './session-closer.ts'
 
-/** While a session is about to expire, it is checked this many times per `expiryMarginMs`. */
+/**
+ * While a session is about to expire, expiry checks run more often: this many times within
+ * `expiryMarginMs`, the extra time that a session gets after its timeout.
+ */
 const CHECKS_PER_MARGIN = 4
 
 /** Regular work while a role lasts: expiring sessions and reaping containers. */
@@ -21,8 +25,8 @@ export class RoleTasks {
   readonly #timers: Timers
   #expiry: Alarm | undefined = undefined
   /**
-   * A counter that increases with each role change. It keeps a check that was scheduled in one role
-   * from running in the next role.
+   * A counter that increases whenever the member's role changes. An expiry check uses it to notice
+   * that it was scheduled for an earlier role, and then does nothing.
    */
   #generation = 0
   #reaper: Reaper | undefined = undefined
@@ -52,10 +56,10 @@ export class RoleTasks {
     const expire = (): void => {
       if (generation === this.#generation) expireAfter(expireSessions(this.#pipeline))
     }
-    // After a pause of the whole process, sessions look silent although their clients have sent
-    // data meanwhile. So read the sockets before expiring any session. A leader waits a whole tick
-    // after such a pause, because learners report their sessions only when they are pinged, twice a
-    // tick.
+    // After the whole process has been paused, sessions look idle although their clients' data is
+    // waiting in the sockets. So read the sockets before expiring any session. After such a pause,
+    // a leader also waits a whole tick for its learners to report their active sessions. They
+    // report only in answer to a ping, and the leader pings twice per tick.
     const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
       if (isLate) whereabouts.onStall()
@@ -91,8 +95,8 @@ export function adoptSessions(pipeline: Pipeline): void {
   const tracker = pipeline.sessions.global
   const nowMs = ports.clock.monotonicMs()
   for (const [id, timeoutMs] of database.sessions) {
-    // If a client stayed connected, its session is already tracked, and keeps the timeout of that
-    // connection.
+    // If a client stayed connected during the election, its session is already in the tracker. Keep
+    // that entry, because it has the timeout of the client's connection.
     if (timeoutMs === ENDING_TIMEOUT_MS) tracker.add(id, timeoutMs, nowMs).isClosing = true
     else (tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true
   }
@@ -103,8 +107,9 @@ export function adoptSessions(pipeline: Pipeline): void {
       hasTtl = true
       continue
     }
-    // The owner of these ephemeral znodes has no session, so no client will ever close it. Close it
-    // here (disk.md "Fuzzy snapshots and replay").
+    // These ephemeral znodes belong to a session that no longer exists, so nothing else would
+    // delete them. Propose a closeSession for that session to delete them (disk.md "Fuzzy snapshots
+    // and replay").
     pipeline.turn(() => {
       proposeCloseSession(pipeline, owner as SessionId)
     })
@@ -129,7 +134,7 @@ export function expireSessions(pipeline: Pipeline): number {
     return ports.ensemble?.mayExpire(session, nowMs) ?? true
   }
   const silent = global.dueBy(nowMs + config.tickTimeMs)
-  // A learner leaves global sessions to its leader.
+  // A learner expires only local sessions. The leader expires the global ones.
   const due = [
     ...(role === 'learner' ? [] : global.expire(nowMs, mayExpire)),
     ...local.expire(nowMs),
@@ -145,9 +150,10 @@ export function expireSessions(pipeline: Pipeline): number {
 }
 
 /**
- * Resets the connection of a silent client before its session expires, so that the client notices.
- * That happens as late as possible, because the client may only have paused. A learner can't wait
- * as long, because it doesn't know the leader's expiry time.
+ * Resets the connection of a silent client before its session expires, so that the client notices
+ * the disconnection. A leader or standalone member does this as late as possible, because the
+ * client may only have paused. A learner does it earlier, because it doesn't know when the leader
+ * will expire the session.
  */
 function disconnectSilent(
   { role, sessions }: Pipeline,

@@ -3,13 +3,14 @@
  *
  * Connections with work wait in one queue, and each gets a short turn. Half of the time goes to the
  * connection that has waited longest, so that no connection waits forever. The other half goes to
- * the one that has used the least time lately, so a client that asks for little hardly notices the
- * others. In this file, "turn" always means a connection's turn in this queue, and not
+ * the connection that has used the least time lately, so that a client with few requests hardly
+ * notices the others. In this file, "turn" always means a connection's turn in this queue, and not
  * `Pipeline.turn`.
  *
- * libuv accepts only one connection per port in each round of the event loop, and every step of a
- * handshake needs another round. So clients are served in slices, with breaks in which the member
- * accepts connections.
+ * New connections need many rounds of the event loop: libuv accepts only one connection per port in
+ * each round, and every step of a handshake needs another round. So the queue alternates between
+ * "slices", in which it serves clients, and "breaks", in which the event loop runs quickly to
+ * accept connections.
  */
 import type { EventLoop } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -26,67 +27,71 @@ export const SLICE_MS = 5
  */
 export const TURN_MIN_MS = 0.25
 /**
- * The length of a slice (in which connected clients are served), relative to the preceding break
- * (in which new connections are accepted). While new connections are waiting to be accepted,
- * connected clients still get a quarter of the time. New connections get more, because connected
- * clients are only slowed down, whereas a client in the listen backlog may lose its session, and a
- * probe behind it may time out.
+ * The length of a slice, as a fraction of the length of the break before it. Connected clients are
+ * served in slices, and new connections are accepted in breaks. So while new connections are
+ * waiting, connected clients get a quarter of the time.
+ *
+ * New connections get the larger share because waiting harms them more. A connected client is
+ * merely slowed down. A client in the listen backlog may lose its session, and a health probe that
+ * is queued behind it may time out.
  */
 const SLICE_PER_BREAK: number = 1 / 3
 /**
- * The longest slice. A long break is followed by a long slice, but new connections shouldn't wait
- * longer than this.
+ * The maximum length of a slice. A long break is followed by a long slice, but new connections
+ * shouldn't have to wait longer than this for the next break.
  */
 const SLICE_MAX_MS = 500
 /**
- * The break between two slices ends when no new connection is waiting, or at one of these limits.
+ * A break between two slices ends when no new connection is waiting. It also ends when it reaches
+ * one of these limits on CPU time and on elapsed time.
  */
 const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
 /**
- * If the first round of a break was long, the break may last longer, by this share of that round's
- * time. Otherwise only a few connections would be accepted.
+ * A break may use at least this fraction of the CPU time that its first event-loop round took, even
+ * if that exceeds `BREAK_MAX_CPU_MS`. Otherwise, only a few connections would be accepted after a
+ * long first round.
  */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
 /**
- * The time for which connected clients are still served during each break between slices. It keeps
- * a reconnect storm from blocking them.
+ * How much time connected clients still get during each break between slices. Without it, a
+ * reconnect storm would block them for the whole break.
  */
 const SERVED_PER_BREAK_MS = 1
 
 /**
- * A connection's recorded usage decays exponentially, to about a third within this period. If usage
- * were remembered for longer, clients that have only just begun to flood the member would rank
- * ahead of one that has always asked for little.
+ * A connection's recorded usage decays exponentially, and falls to about a third within this
+ * period. The decay must be fast. Otherwise a client with a low request rate would pile up usage
+ * over time, and would rank behind a client that has just begun to flood the member.
  */
 const FADE_MS = 200
 /**
  * The fixed time that a connection is charged for the system calls of one turn. We don't measure
- * those calls, because the kernel may switch to the receiving process during a call, and the
- * measurement would then include that process's time.
+ * those calls. During a call that sends data, the kernel may switch to the process that receives
+ * it, and the measurement would then include that process's time.
  */
 const SYSTEM_CALLS_MS = 0.05
 /**
- * The most time that a turn is charged for each byte that it has handled. We assume that any time
- * beyond this limit was a garbage collection or a pause of the process. That isn't the client's
- * fault, so it must not lower the client's priority.
+ * The maximum time that a client is charged for each byte that was handled in its turn. If a turn
+ * takes longer, we assume that a garbage collection or a pause of the process is the cause. That
+ * isn't the client's fault, so it must not lower the client's priority.
  */
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /**
- * The time that is charged in advance for each byte of waiting requests. Without it, a client that
- * starts to flood the member would begin with the best rank.
+ * When a connection is ranked, each byte of its waiting requests counts as this much usage.
+ * Otherwise a client that starts to flood the member would begin with the best rank.
  */
 const MS_PER_WAITING_BYTE = 0.00003
 /**
- * A connection has rank 0, the best, if it has recently used less than this time. The limit doubles
+ * A connection gets the best rank, 0, if its recent usage is below this time. The threshold doubles
  * with each further rank.
  */
 const FIRST_RANK_MS = 0.032
 const CROWD_RANK = 10
 /**
- * After a notification to many clients, or a reconnect storm, thousands of clients send small
- * requests at the same time, and all of them would get a good rank. So after either event, a
- * connection gets the worst rank, `CROWD_RANK`, for this many turns.
+ * After a notification to many clients, or in a reconnect storm, thousands of clients send small
+ * requests at once. All of them would get a good rank, because they have used little time. To
+ * prevent that, notified and new connections get the worst rank, `CROWD_RANK`, for this many turns.
  */
 const CROWD_TURNS = 2
 
@@ -95,7 +100,10 @@ export class Usage {
   usedMs = 0
   usedAtMs = 0
   crowdTurns: number = CROWD_TURNS
-  /** The connection's position in the order in which connections joined the queue. */
+  /**
+   * The connection's position in the order of arrival. A connection that joined the queue earlier
+   * has a lower number.
+   */
   place = 0
 
   joinCrowd(): void {
@@ -114,8 +122,8 @@ interface Client {
 }
 
 /**
- * An event loop whose clock stands still. Work seems to take no time, so no client ever has to wait
- * for its turn.
+ * An event loop whose clock never advances. Work seems to take no time, so no client ever has to
+ * wait for its turn.
  */
 export const TIMELESS_LOOP: EventLoop = {
   monotonicMs: () => 0,
@@ -128,23 +136,24 @@ export const TIMELESS_LOOP: EventLoop = {
 export class FairQueue<T extends Client> {
   readonly #loop: EventLoop
   readonly #serve: (client: T) => void
-  /** The waiting clients by rank, each rank in the order of arrival. */
+  /** One queue of waiting clients for each rank. Within a rank, clients are in order of arrival. */
   readonly #ranks = Array.from({ length: CROWD_RANK + 1 }, () => new Ring<T>())
   #length = 0
   #nextPlace = 0
   /**
-   * The time spent on turns that were taken out of arrival order, minus the time spent on turns in
-   * order.
+   * Keeps the balance between the two ways of choosing the next client. It is the time spent on
+   * clients that were chosen for their rank, minus the time spent on clients that had waited
+   * longest. While it is positive, the client that has waited longest goes next.
    */
   #overtakingMs = 0
-  /** The client that is being served now, and when its turn began. */
+  /** The client that is being served now. `#beganMs` is the time at which its turn began. */
   #running: T | undefined = undefined
   #beganMs = 0
   #beganBytes = 0
   #turnEndMs = 0
   /** When the first input of this round of the event loop was read. */
   #readFromMs: number | undefined = undefined
-  /** In every state except `idle`, `#endRound` is scheduled. */
+  /** Whenever the state isn't `idle`, a call of `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
   #breakBeganCpuMs = 0
@@ -154,7 +163,7 @@ export class FairQueue<T extends Client> {
   #breakLeftMs = 0
   #acceptedCount = 0
 
-  /** `serve` gives a client its turn, and then calls `end`. */
+  /** The callback `serve` must do a client's work for one turn, and then call `end`. */
   constructor(loop: EventLoop, serve: (client: T) => void) {
     this.#loop = loop
     this.#serve = serve
@@ -165,8 +174,8 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Whether the caller may do work for a client now. It may while the client's turn lasts, or until
-   * the end of the slice if no other client is waiting.
+   * Checks whether the caller may do work for a client now. That is allowed during the client's
+   * turn. If no other client is waiting, it is allowed until the end of the slice.
    */
   hasTime(nowMs: number = this.#loop.monotonicMs()): boolean {
     if (this.#state === 'idle') {
@@ -177,8 +186,8 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Starts charging a client whose input has arrived. Returns `hasTime`. The caller must call `end`
-   * afterwards.
+   * Starts measuring the time spent on a client whose input has arrived. Returns the result of
+   * `hasTime`. The caller must call `end` afterwards.
    */
   begin(client: T): boolean {
     this.#run(client, this.#loop.monotonicMs())
@@ -187,17 +196,17 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * How long the client's input has waited in its socket while other sockets were read. It is valid
-   * after `begin`.
+   * Returns how long the current client's input has waited in its socket while other sockets were
+   * being read. Call `begin` first.
    */
   get unreadMs(): number {
     return this.#beganMs - this.#readFromMs!
   }
 
   /**
-   * Charges the client for the work since `begin`, or since its turn began. The charge is the
-   * elapsed time, limited by `CHARGED_MAX_MS_PER_BYTE`, plus `SYSTEM_CALLS_MS`. Call this before
-   * the client's output is sent.
+   * Adds the time that the client has just been served to its usage. The time is counted from
+   * `begin`, or from the start of the client's turn. It is limited by `CHARGED_MAX_MS_PER_BYTE`,
+   * and `SYSTEM_CALLS_MS` is added to it. Call this before the client's output is sent.
    */
   end(hasWorked: boolean): void {
     const client = this.#running!
@@ -210,7 +219,10 @@ export class FairQueue<T extends Client> {
     if (usage.crowdTurns > 0) usage.crowdTurns--
   }
 
-  /** Queues the client for one turn. Call this only after `hasTime` has returned false. */
+  /**
+   * Adds the client to the queue, where it waits for one turn. Call this only after `hasTime` has
+   * returned false.
+   */
   add(client: T, waitingBytes: number): void {
     const { usage } = client
     const nowMs = this.#loop.monotonicMs()
@@ -287,8 +299,9 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Runs at the end of each round of the event loop. While every round accepts a connection, slices
-   * and breaks last for several rounds.
+   * Runs at the end of each round of the event loop. It serves waiting clients, and switches
+   * between slices and breaks. A slice or a break can span several rounds, as long as a new
+   * connection is accepted in each of them.
    */
   readonly #endRound = (): void => {
     this.#readFromMs = undefined
@@ -313,9 +326,9 @@ export class FairQueue<T extends Client> {
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
     const cpuMs = this.#loop.cpuMs()
-    // Start counting towards the limits of the break only after its first round of the event loop.
-    // That round handles everything that arrived during the slice, and could use up the whole break
-    // by itself.
+    // Start counting towards the break's time limits only after the first event-loop round of the
+    // break. That round handles all input that arrived during the preceding slice, so it could use
+    // up the whole break by itself.
     if (this.#breakRounds++ === 0) {
       this.#breakEndMs = nowMs + BREAK_MAX_MS
       const firstRoundMs = cpuMs - this.#breakBeganCpuMs

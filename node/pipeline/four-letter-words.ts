@@ -1,5 +1,6 @@
 /**
- * Four-letter words and their answers, whose length grows with the watches and sessions of clients.
+ * Answers four-letter words. An answer can be long, because its size depends on the number of
+ * watches and sessions.
  */
 import { InvariantError } from '../../lib/base/invariant.ts'
 import type { Pieces } from '../../lib/base/slices.ts'
@@ -25,7 +26,10 @@ const ARGUMENT_BYTES = 8
  */
 const TELNET_BREAK = 0xfff4fffd | 0
 
-/** The first four bytes of a connection may be a four-letter word (client.md "Frames"). */
+/**
+ * Handles an invalid frame length. At the start of a connection, those four bytes may be a
+ * four-letter word instead of a length (client.md "Frames").
+ */
 export function onBadLength(
   pipeline: Pipeline,
   connection: Connection,
@@ -65,7 +69,10 @@ const PART_LENGTH: number = 16 << 10
 /** How long to wait before checking again whether a slow client has read its answer. */
 const SLOW_READER_MS = 20
 
-/** Sends an answer in slices, then ends the connection. Nothing more is read from it. */
+/**
+ * Sends the answer a part at a time, and then ends the connection. The member reads no more frames
+ * from that connection.
+ */
 function answerWord(
   pipeline: Pipeline,
   connection: Connection,

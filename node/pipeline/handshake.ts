@@ -38,7 +38,10 @@ export function holdConnects(pipeline: Pipeline): void {
   pipeline.awaitingElection ??= new Map()
 }
 
-/** Answers the ConnectRequests that have waited. A member that does not serve refuses them. */
+/**
+ * Answers the ConnectRequests that were held back during an election. If the member still isn't
+ * serving, they are refused.
+ */
 export function releaseConnects(pipeline: Pipeline): void {
   const waiting = pipeline.awaitingElection
   if (waiting === undefined) return
@@ -53,7 +56,10 @@ export function releaseConnects(pipeline: Pipeline): void {
   })
 }
 
-/** Handles a ConnectRequest. Returns whether the connection already has its session. */
+/**
+ * Handles a ConnectRequest. Returns true if the connection is attached to its session by the end of
+ * the call.
+ */
 function connect(pipeline: Pipeline, connection: Connection, request: ConnectRequest): boolean {
   const refusal = refusalOf(pipeline, connection, request)
   if (refusal !== undefined) {
@@ -97,9 +103,9 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
 
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
   const { client, sessions } = pipeline.config
-  // If TLS is required, a plaintext client must authenticate as the super user, which it can do
-  // only once it has a session. The session stays local until then, so that a client that never
-  // authenticates causes no transaction.
+  // If TLS is required, a plaintext client is allowed only if it authenticates as the super user.
+  // It needs a session before it can authenticate. Give it a local session until then, so that a
+  // client that never authenticates causes no transaction.
   const isOnTrial =
     client.tlsRequired && !connection.listener.secure && pipeline.role !== 'readOnly'
   if (sessions.localEnabled || isOnTrial) openLocalSession(pipeline, connection, timeoutMs)
@@ -133,8 +139,9 @@ function refusalOf(
     return 'connection throttle'
   }
   const { lastZxid } = pipeline.database
-  // Accept a zxid from a finished epoch even if it is ahead of ours. After a recovery from a lost
-  // quorum, a client may have seen a zxid that no member will ever reach.
+  // A client is normally refused if it has seen a later zxid than ours. Accept it anyway if that
+  // zxid is from an epoch whose committed transactions we all have. A recovery from a lost quorum
+  // can discard transactions, so the client may have seen a zxid that no member will ever reach.
   const isOfPast = epochOf(zxid(request.lastZxidSeen)) < pipeline.lastRole.wholeBelow
   if (request.lastZxidSeen > lastZxid && !isOfPast) {
     return `client has seen zxid ${hex(request.lastZxidSeen)}, this member is at ${hex(lastZxid)}`
@@ -152,7 +159,10 @@ function negotiate(pipeline: Pipeline, askedMs: number): number {
   return Math.min(Math.max(askedMs, minTimeoutMs), maxTimeoutMs)
 }
 
-/** Re-attaches a session where all sessions are known: on a standalone member and on the leader. */
+/**
+ * Re-attaches a session without asking another member. Only a standalone member and the leader can
+ * do that, because they know all sessions.
+ */
 export function reattachHere(
   pipeline: Pipeline,
   connection: Connection,

@@ -18,7 +18,10 @@ import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { prepareForwarded, proposeForwardedSession } from './prepare.ts'
 
-/** Answers a sync that a quorum has confirmed. */
+/**
+ * Answers a client's `sync` request, after a quorum has confirmed that this member is still the
+ * leader.
+ */
 export function syncConfirmed(pipeline: Pipeline, token: number): void {
   const open = pipeline.leaderSyncs.get(token)
   pipeline.leaderSyncs.delete(token)
@@ -93,8 +96,9 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
   }
   const data = encodeRevalidated(id, isValid)
-  // Apache's learners ignore the zxid. Our learners use it to recognise that the session's
-  // transactions up to this zxid were requested by an earlier connection, and not by the new one.
+  // Send the zxid of the last proposal. It tells a zkcluster learner that the session's
+  // transactions up to this zxid were requested over an earlier connection of the client, not over
+  // its new one. Apache's learners ignore the zxid.
   const zxid = pipeline.lastProposed
   const answer = { type: PacketType.revalidate, zxid, data, authinfo: null }
   pipeline.ports.ensemble?.answer(link, answer)

@@ -47,8 +47,8 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   }
   const open = pipeline.sentToLeader.takeRevalidation(answer.session)
   if (open === undefined) return
-  // If the session is invalid, an attached connection needs no action here: the commit that ends
-  // the session will close it.
+  // If the session is invalid and the connection is already attached to it, do nothing. The
+  // connection will be closed when the end of the session is committed.
   if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
   if (open.connection.phase !== Phase.attaching) return
   if (!answer.isValid) {
@@ -148,9 +148,9 @@ export function revalidate(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // Close any earlier connection of the session first. The leader's answer marks the last
-  // transaction of the old connection. If that connection sent more requests afterwards, their
-  // commits would be mistaken for those of the new one.
+  // First close any earlier connection of the session. The leader's answer will contain a zxid, and
+  // this member attributes all later commits of the session to the new connection. So the old
+  // connection must not send any more requests.
   const reason = 'its session is being attached by another connection'
   pipeline.sessions.attached.get(id)?.close(reason)
   pipeline.sentToLeader.closeRevalidating(id, reason)
@@ -158,7 +158,9 @@ export function revalidate(
   claimSession(pipeline, connection, id, timeoutMs)
 }
 
-/** Tells the leader that the session now uses this link, and asks whether it is alive. */
+/**
+ * Tells the leader that this member now serves the session, and asks whether the session is alive.
+ */
 export function claimSession(
   pipeline: Pipeline,
   connection: Connection,
@@ -169,8 +171,8 @@ export function claimSession(
 }
 
 /**
- * Asks whether a session is alive without claiming it, because the client may have moved to a newer
- * connection.
+ * Asks the leader whether a session is alive. Unlike `claimSession`, this doesn't move the session
+ * to this member, because the client may already be using a newer connection.
  */
 export function confirmSession(pipeline: Pipeline, connection: Connection, session: Session): void {
   sendRevalidate(pipeline, connection, session.id, session.timeoutMs, false)
@@ -193,8 +195,9 @@ function sendRevalidate(
 export function forwardSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const sync = beginSync(pipeline, connection, request)
   pipeline.sentToLeader.syncing(connection, sync)
-  // If the request is large, send `/` as its path and leave out the client's ids. No leader reads
-  // the path or the ids of a sync, so they would only use up bandwidth.
+  // If the request is large, send `/` as its path and leave out the client's authenticated ids. The
+  // leader ignores both in a sync, whether it runs zkcluster or Apache, so they would only use up
+  // bandwidth.
   const isLong = request.length + connection.idBytes > UNWEIGHED_BYTES
   const body = new Reader(isLong ? ROOT_PATH : request.subarray(REQUEST_HEADER_BYTES))
   const ids = isLong ? [] : connection.ids

@@ -27,7 +27,10 @@ export function openLocalSession(
   attachSession(pipeline, connection, session)
 }
 
-/** Attaches the connection if the session is a local one of this member; returns whether it is. */
+/**
+ * Attaches the connection to the session if that is a local session of this member. Returns false
+ * if there is no such session.
+ */
 export function reattachLocal(
   pipeline: Pipeline,
   connection: Connection,
@@ -56,8 +59,8 @@ export function closeLocalSession(
 }
 
 /**
- * Whether a write of a local session may proceed; false if it has been answered here. Starts the
- * upgrade to a global session if the write needs one.
+ * Checks whether a write from a local session may proceed. Returns false if this function has
+ * refused the write and answered it. Starts the upgrade to a global session if the write needs one.
  */
 export function admitLocalWrite(
   pipeline: Pipeline,
@@ -73,23 +76,28 @@ export function admitLocalWrite(
     upgrade(pipeline, session)
     return true
   }
-  // Only a learner refuses the ephemeral znode here. A leader or standalone server refuses it in
-  // ops/create.ts, so that the error comes in the right order among its other checks.
+  // Upgrading local sessions is disabled, so the ephemeral znode must be refused. Only a learner
+  // refuses it here. A leader or standalone server refuses it in ops/create.ts, where the check
+  // runs in the right order with the other checks.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
   answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false
 }
 
 /**
- * Makes a session global if it was kept local only until its client had authenticated
- * (`beginSession`).
+ * Makes a session global after its client has authenticated. If TLS is required, `beginSession`
+ * gives a plaintext client only a local session until then. Does nothing if local sessions are
+ * enabled anyway.
  */
 export function endTrial(pipeline: Pipeline, { session }: Connection): void {
   if (session?.isLocal === true && !pipeline.config.sessions.localEnabled)
     upgrade(pipeline, session)
 }
 
-/** Makes a session global. The ensemble learns of the session before its ephemeral znode. */
+/**
+ * Makes a local session global. If a create of an ephemeral znode caused the upgrade, the ensemble
+ * learns of the session before it gets that create.
+ */
 function upgrade(pipeline: Pipeline, session: Session): void {
   pipeline.sessions.local.remove(session.id)
   session.isLocal = false
@@ -106,7 +114,8 @@ function ownsEphemerals(type: number, reader: Reader): boolean {
     }
     return type === OpCode.multi && hasEphemeral(multi.read(reader, type))
   } catch (error) {
-    // An unreadable request is refused when it is prepared.
+    // A malformed request needs no handling here. It is refused later, when its transaction is
+    // prepared.
     if (error instanceof JuteError) return false
     throw error
   } finally {

@@ -1,8 +1,9 @@
 /**
- * Everything that a connection has to send, in order. Usually that is one buffer, which goes to the
- * socket at the end of the current `Pipeline.turn`. Output that cannot leave yet waits in a queue:
+ * Holds everything that a connection has to send, in order. Usually that is one buffer, which goes
+ * to the socket at the end of the current `Pipeline.turn` (the work for one I/O event). Output that
+ * can't be sent yet waits in a queue. It passes through these stages:
  *
- *   buffer of this turn -> withheld by the gate -> waiting for room in the socket -> socket
+ *   buffer -> withheld by the `SendGate` -> waiting for room in the socket -> socket
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -17,11 +18,15 @@ import { type Outputs, takenBytes } from './turn.ts'
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const PIECE_BYTES: number = 63 << 10
 /**
- * The size of a piece of output on a connection without TLS, where pieces can be longer. It is
- * still limited, because we see a slow reader's progress only after each piece.
+ * The maximum size of one write to the socket on a connection without TLS. It can be larger than
+ * `PIECE_BYTES`. A limit is still needed, because we see a slow reader's progress only when a write
+ * has finished.
  */
 const PLAIN_PIECE_BYTES: number = 256 << 10
-/** The memory of the objects that a stream needs in the queue. Shorter values are just copied. */
+/**
+ * The memory overhead of one stream in the queue. A value of up to this size is copied instead of
+ * streamed.
+ */
 export const STREAM_BYTES = 1024
 
 interface Sink {
@@ -31,8 +36,9 @@ interface Sink {
 
 interface Receiver extends Holder {
   /**
-   * Returns true if the connection must wait for other clients. In its next turn in the
-   * `FairQueue`, `sendQueued` or `endPostponement` is then called.
+   * Returns true if the connection must wait so that other clients can be served. In that case,
+   * `sendQueued` or `endPostponement` is called when the connection gets its next turn in the
+   * `FairQueue`.
    */
   yieldIfBusy(): boolean
 }
@@ -69,22 +75,25 @@ export class Output<Client extends Receiver> {
   #passedBytes = 0
   #withheldBytes = 0
   #withholdsReply = false
-  /** The part of the queue that was copied from buffers. */
+  /** How many bytes in the queue were copied from buffers. The rest of the queue is streamed. */
   #copiedBytes = 0
   #sentBytes = 0
   #longestBytes = 0
   /**
-   * The buffer of the last piece of output, if the socket couldn't send all of it at once and still
-   * uses the buffer.
+   * The buffer of the last write to the socket, if the socket couldn't send everything at once and
+   * is still using the buffer.
    */
   #lentPiece: Writer | undefined = undefined
-  /** Shared bytes that the socket has not finished sending. */
+  /** The `SharedBytes` that were handed to the socket, and that it hasn't finished sending. */
   #lentShared: SharedBytes | undefined = undefined
-  /** The size of `#lentShared` after `close`, when the cache no longer counts it. */
+  /**
+   * The size of the `SharedBytes` that the socket was still sending when `close` was called. The
+   * reply cache no longer counts that memory, so it is counted here.
+   */
   #abandonedBytes = 0
   /**
-   * True if the buffer holds only notifications, and sending them was postponed until the
-   * connection's next turn in the `FairQueue`.
+   * True if the buffer holds only notifications, and they won't be sent until the connection's next
+   * turn in the `FairQueue`.
    */
   #isPostponed = false
   #isClosed = false
@@ -105,7 +114,7 @@ export class Output<Client extends Receiver> {
     return this.#sentBytes
   }
 
-  /** The longest output that was flushed at once. */
+  /** The size of the largest buffer that has been flushed so far. */
   get longestBytes(): number {
     return this.#longestBytes
   }
@@ -124,7 +133,10 @@ export class Output<Client extends Receiver> {
     return this.#withheldBytes > this.#copiedBytes
   }
 
-  /** Output that is in memory, including the socket's. Streams from the tree do not count. */
+  /**
+   * The size of the unsent output that is in memory, including the output in the socket. Data that
+   * has yet to be streamed from the tree doesn't count.
+   */
   get unsentBytes(): number {
     return this.length + this.#copiedBytes + this.#owner.memory.socketBytesOf(this.#client)
   }
@@ -134,7 +146,7 @@ export class Output<Client extends Receiver> {
     return this.#owner.memory.allowanceBytes - this.unsentBytes
   }
 
-  /** The memory of the queue. */
+  /** The memory that the queued or postponed output uses. */
   get heldBytes(): number {
     let bytes = this.#isPostponed ? this.length : 0
     if (this.#abandonedBytes > 0 && this.#client.socketBytes() > 0) bytes += this.#abandonedBytes
@@ -184,7 +196,10 @@ export class Output<Client extends Receiver> {
     this.#owner.outputs.flushAtEndOfTurn(this.#client)
   }
 
-  /** Releases shared bytes once the socket has sent them. */
+  /**
+   * Releases the `SharedBytes` that were handed to the socket, if the socket has finished sending
+   * them.
+   */
   releaseSent(): void {
     if (this.#lentShared === undefined || this.#client.socketBytes() > 0) return
     this.#lentShared.release()
@@ -234,8 +249,8 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Sends as much of the queue as the socket has room for. If the `FairQueue` runs out of time
-   * first, the rest waits for the connection's next turn there.
+   * Sends as much of the queue as the socket has room for. It stops early if other connections must
+   * be served first. The rest then waits for this connection's next turn in the `FairQueue`.
    */
   sendQueued(): void {
     const { memory } = this.#owner
@@ -247,9 +262,11 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Hands the queue to the socket before the connection ends. At most about `streamedMaxBytes` are
-   * streamed from the tree. The gate is ignored: the connection ends right after these bytes, so
-   * they can't make the client believe that it is still connected.
+   * Hands the queue to the socket before the connection ends. Data that is streamed from the tree
+   * is limited to about `streamedMaxBytes`.
+   *
+   * Output that the `SendGate` has withheld is sent too. The connection ends right after it, so it
+   * can't make the client believe that it is still connected.
    */
   end(streamedMaxBytes: number): void {
     this.flush()
@@ -282,8 +299,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Sends the buffer and its one shared value or list directly, without queueing them, if they fit
-   * into a single write.
+   * Tries to send the buffer and its inserted stream in a single write, without queueing them. This
+   * works only if there is exactly one stream, and it is a `SharedStream`. Returns whether they
+   * were sent.
    */
   #sendWithShared(buffer: Writer): boolean {
     const { gate, memory, outputs } = this.#owner
@@ -303,8 +321,9 @@ export class Output<Client extends Receiver> {
 
   #enqueue(buffer: Writer, hasReply: boolean): void {
     const { gate, memory, outputs } = this.#owner
-    // If the beginning of a long list can be sent right away, send it directly instead of copying
-    // it into the queue.
+    // A long reply, such as a list of children, may have its first part in the buffer and the rest
+    // in a stream. If the first part may be sent right away, send it directly instead of copying it
+    // into the queue.
     const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
     let from = headBytes > PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
     const isFree = from === 0 || this.#send(buffer, from)
@@ -326,8 +345,8 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Copies bytes into the queue. Keeping the borrowed buffer itself would waste memory, because the
-   * buffer may be far larger than its content.
+   * Copies bytes from a buffer into the queue. Queueing the buffer itself would waste memory,
+   * because the buffer may be far larger than its content.
    */
   #copy({ bytes }: Writer, from: number, to: number): void {
     if (from === to) return
@@ -367,8 +386,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * If shared bytes come next, sends them without a copy, in one write with the header before them
-   * and the Stat after them. Returns false if the next piece has to be copied instead.
+   * If a `SharedStream` is next in the queue, sends its bytes without copying them. The same write
+   * includes the reply header before those bytes and the Stat after them. Returns false if the next
+   * output has to be copied instead.
    */
   #sendShared(): boolean {
     const { memory, outputs } = this.#owner
@@ -395,7 +415,10 @@ export class Output<Client extends Receiver> {
     return this.#sink.sendParts !== undefined && this.#client.socketBytes() === 0
   }
 
-  /** Takes the stream's next bytes, which stay unchanged until the socket has sent them. */
+  /**
+   * Returns the stream's next bytes without copying them. A reference to the `SharedBytes` keeps
+   * them unchanged until the socket has sent them.
+   */
   #lend(stream: SharedStream, count: number): Uint8Array {
     this.#lentShared?.release()
     this.#lentShared = stream.shared.retain()
@@ -412,7 +435,10 @@ export class Output<Client extends Receiver> {
     return isFree
   }
 
-  /** Moves the next bytes of the queue into a piece. */
+  /**
+   * Moves the next `length` bytes from the queue to `piece`, the buffer for one write to the
+   * socket.
+   */
   #fill(piece: Writer, length: number): void {
     for (const end = piece.length + length; piece.length < end; ) {
       const stream = this.#queue!.peek()!
@@ -422,7 +448,10 @@ export class Output<Client extends Receiver> {
     }
   }
 
-  /** Accounts for bytes that have left the first stream of the queue. */
+  /**
+   * Updates the counters after `count` bytes have been taken from the first stream in the queue.
+   * Removes the stream if it is finished.
+   */
   #taken(stream: Stream, count: number): void {
     const queue = this.#queue!
     this.#passedBytes -= count

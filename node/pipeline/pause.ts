@@ -1,15 +1,19 @@
 /**
- * The reasons to take no requests from a connection. Each reason has one owner, which calls
- * `Connection.pause` and `Connection.resume`. The connection continues when no reason is left.
+ * The reasons why a member stops reading requests from a connection. For each reason, one component
+ * is responsible for calling `Connection.pause` and `Connection.resume`. The connection resumes
+ * when no reason is left.
  */
 export const Pause = {
-  /** The member holds the connection back (`Limits.mustHold`). */
+  /** The member applies back-pressure to the connection. `Limits.mustHold` decides when. */
   backPressure: 1,
-  /** The connection waits for its turn in the `FairQueue`. */
+  /** The connection is waiting for its turn in the `FairQueue`. */
   turn: 2,
   /** The connection's session is above `session.maxRequestsPerSecond`. */
   requestRate: 4,
-  /** The connection writes too fast for a voter that is catching up. */
+  /**
+   * The client is being slowed down, so that a voter that is catching up isn't overwhelmed by new
+   * writes.
+   */
   writePace: 8,
   /** The connection's SASL token is waiting to be checked. */
   login: 16,

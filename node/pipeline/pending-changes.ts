@@ -34,40 +34,43 @@ import {
 const INT_MAX = 2 ** 31 - 1
 const SLASH = 0x2f
 /**
- * Stats are slices of shared arrays, because a separate array for each would cost ten times as
- * much.
+ * The number of Stats that are stored in one Int32Array. Allocating a separate array for each Stat
+ * would be ten times as expensive.
  */
 const STATS_PER_ARRAY = 256
 
 const NO_STAT = new Int32Array(WORDS)
 
 /**
- * The tree plus all changes that are proposed and not yet applied: the state that the checks of a
- * write see (client.md "Pending changes"). Transactions are prepared one at a time: `begin`, any
- * number of changes, then `keep` or `undo`.
+ * A view of the tree that includes all changes that have been proposed but not yet applied. A new
+ * write is checked against this view (client.md "Pending changes"). Transactions are prepared one
+ * at a time: call `begin`, make any number of changes, then call `keep` or `undo`.
  */
 export class PendingChanges {
   readonly #tree: DataTree
   readonly #nodes = new PendingTable()
   readonly #inOrder = new Ring<PendingNode>()
   /**
-   * The pending ephemeral znodes, indexed by session, because thousands of sessions may end
-   * together.
+   * The ephemeral znodes with pending changes, by session. The index avoids a scan of all pending
+   * changes for each closing session, as thousands of sessions may end together.
    */
   readonly #ephemerals = new Map<bigint, Set<PendingNode>>()
   /**
-   * The nodes that the current transaction has changed, and the nodes that were pending for the
-   * same paths before.
+   * `#touched` lists the nodes that the current transaction has changed. At the same index,
+   * `#before` has the node that was previously pending for that path, if any.
    */
   readonly #touched: (PendingNode | undefined)[] = []
   readonly #before: (PendingNode | undefined)[] = []
   #touchedCount = 0
   #growthBytes = 0
-  /** Digest of the tree after all pending changes, and its value before the current transaction. */
+  /**
+   * `#digest` is the digest of the tree after all pending changes. `#digestBefore` is the value
+   * that it had before the current transaction.
+   */
   readonly #digest = new DigestSum()
   readonly #digestBefore = new DigestSum()
   #words = new Int32Array(STATS_PER_ARRAY * WORDS)
-  /** Where the next Stat begins in `#words`. */
+  /** The index in `#words` at which the next Stat will be stored. */
   #nextBase = 0
   #zxid: Zxid = 0n as Zxid
   #zxidHigh = 0
@@ -91,8 +94,8 @@ export class PendingChanges {
   }
 
   /**
-   * Digest of the tree after all proposed transactions; valid between `keep` or `undo` and
-   * `begin`.
+   * The digest of the tree after all proposed transactions. It isn't valid while a transaction is
+   * being prepared, which is from `begin` until `keep` or `undo`.
    */
   get digest(): bigint {
     return this.#digest.value
@@ -170,25 +173,31 @@ export class PendingChanges {
     }
   }
 
-  /** The callback to pass to `Database.compact`. */
+  /**
+   * Updates the pending nodes when compaction gives a znode a new id. Pass this callback to
+   * `Database.compact`.
+   */
   readonly onMoved: OnMoved = (id, newId, hash) => this.#nodes.moved(id, newId, hash)
 
   /**
-   * The znode at `path` after all pending changes; undefined if it will not exist. Change it only
-   * through the methods of this class. If nothing was pending for the path, those methods modify
-   * the returned object itself instead of a copy.
+   * Returns the znode at `path` as it will be after all pending changes, or undefined if it won't
+   * exist. To change the returned node, use only the methods of this class. If the path had no
+   * pending change yet, those methods modify the node itself instead of a copy.
    */
   lookup(path: string): PendingNode | undefined {
     const { view, pathStart, pathLength } = pathAndData(path, null)
     return this.lookupBytes(view, pathStart, pathLength)
   }
 
-  /** Like `lookup`, for the parent of a znode other than the root. */
+  /** Like `lookup`, but returns the parent of the given znode. That znode must not be the root. */
   parentOf({ view, start, length }: PendingNode): PendingNode | undefined {
     return this.lookupBytes(view, start, parentLength(view, start, length))
   }
 
-  /** Like `lookup`, for a path in bytes that must not change any more. */
+  /**
+   * Like `lookup`, but takes the path as bytes. The caller must not modify those bytes afterwards,
+   * because the returned node refers to them.
+   */
   lookupBytes(view: DataView, start: number, pathLength: number): PendingNode | undefined {
     const length = pathLength === 1 && view.getUint8(start) === SLASH ? 0 : pathLength
     const hash = this.#tree.hashOf(view, start, length)
@@ -214,8 +223,8 @@ export class PendingChanges {
   childChanged(parent: PendingNode, delta: 1 | -1): void {
     const node = this.#change(parent)
     node.childCount += delta
-    // Once cversion has reached its maximum, neither it nor pzxid changes, because the tree updates
-    // both only for a larger cversion.
+    // If cversion has reached its maximum, a create changes neither cversion nor pzxid. `DataTree`
+    // behaves the same way: on a create, it updates these two fields only if cversion increases.
     if (delta === -1) this.#stamp(node, PZXID)
     else if (node.cversion < INT_MAX) {
       node.cversion++
@@ -229,8 +238,9 @@ export class PendingChanges {
     const hash = this.#tree.hashOf(view, start, length)
     const node = this.#makeNode(hash, view, start, length, this.#zxid, NO_STAT, 0)
     const before = this.#nodes.get(hash, view, start, length)
-    // The same transaction may have deleted this path before. If so, take over the digest of the
-    // deleted node.
+    // The current transaction may already have deleted a znode at this path. If so, take over the
+    // deleted node's digest, so that `#redigest` subtracts whatever that node still contributes to
+    // the tree's digest.
     node.digest = before?.digest ?? 0
     node.setValue(txn.znode)
     node.acl = txn.acl
@@ -285,7 +295,10 @@ export class PendingChanges {
     this.#growthBytes += bytes
   }
 
-  /** Returns the node to modify, which is a copy that belongs to the current transaction. */
+  /**
+   * Returns the version of `node` that the current transaction may modify. If `node` belongs to an
+   * earlier pending transaction, the result is a copy.
+   */
   #change(node: PendingNode): PendingNode {
     if (node.zxid === this.#zxid) return node
     if (node.zxid === NO_ZXID) {
@@ -332,7 +345,7 @@ export class PendingChanges {
     return before
   }
 
-  /** Empties the lists but keeps their capacity. */
+  /** Empties `#touched` and `#before` without shrinking the arrays. */
   #forgetTouched(): void {
     for (let i = 0; i < this.#touchedCount; i++) {
       this.#touched[i] = undefined
@@ -352,7 +365,7 @@ export class PendingChanges {
     return node
   }
 
-  /** Copies the Stat that begins at `from[fromBase]`. */
+  /** Creates a PendingNode with a copy of the Stat that begins at `from[fromBase]`. */
   #makeNode(
     hash: number,
     view: DataView,
@@ -383,8 +396,8 @@ export class PendingChanges {
   }
 
   /**
-   * Marks the digest as outdated. The digest is recomputed only once, when the transaction is
-   * complete. Doing it after each change would be slow, because a multi may change one znode
+   * Marks the node's digest as outdated. `keep` recomputes the digest when the transaction is
+   * complete. Recomputing it after each change would be slow, because a multi may change one znode
    * thousands of times, and the znode's value may be long.
    */
   #redigest(node: PendingNode): void {

@@ -6,7 +6,10 @@ import { bytesIn, isSameRange, NO_VIEW } from '../../lib/wire/views.ts'
 import { Field } from '../tree/columns.ts'
 import { NOT_FOUND } from '../tree/znodes.ts'
 
-/** Offsets in a pending Stat: the order of the columns, from czxid to the owner. */
+/**
+ * The offsets of the fields in a pending znode's Stat. The fields have the same order as the tree's
+ * columns, from czxid to the ephemeral owner.
+ */
 export const CZXID = 0
 export const MZXID: number = Field.mzxid - Field.czxid
 export const PZXID: number = Field.pzxid - Field.czxid
@@ -24,7 +27,9 @@ const NO_ACL: readonly Acl[] = []
 export class PendingNode {
   /** The tree's hash of the path. */
   readonly hash: number
-  /** The range of the path, which must not change; '' is the root. */
+  /**
+   * The path's bytes are view[start, start + length), and must not change. The root's path is ''.
+   */
   readonly view: DataView
   readonly start: number
   readonly length: number
@@ -36,24 +41,27 @@ export class PendingNode {
   exists = true
   childCount = 0
   acl: readonly Acl[] = NO_ACL
-  /** Its Stat is words[base, base + WORDS); other nodes use the rest of the array. */
+  /**
+   * This znode's Stat is stored in words[base, base + WORDS). Other pending znodes use the rest of
+   * the array.
+   */
   readonly words: Int32Array
   readonly base: number
   /**
-   * The id of the znode in the tree, if the value is still the one stored there. If it is
-   * NOT_FOUND, the value is data[dataStart, dataStart + dataLength), where a length of -1 means
-   * null.
+   * Where the znode's value is stored. If no pending transaction has changed the value, this is the
+   * znode's id in the tree. Otherwise this is NOT_FOUND, and the value is data[dataStart, dataStart
+   * + dataLength). A `dataLength` of -1 means that the value is null.
    */
   valueOf: number = NOT_FOUND
   data: DataView = NO_VIEW
   dataStart = 0
   dataLength = -1
-  /** What the transaction `zxid` adds to the memory of the tree for this znode. */
+  /** How many bytes the transaction `zxid` adds to the tree's memory for this znode. */
   growthBytes = 0
   digest = 0
   /**
-   * True if this znode's digest has to be recomputed. Until then, the znode isn't included in the
-   * tree's pending digest.
+   * True if this znode's digest has to be recomputed. Until it is, this znode is left out of the
+   * digest that the whole tree will have after the pending transactions.
    */
   isUndigested = false
 
@@ -132,10 +140,11 @@ const FIRST_SLOTS = 64
 const KEEP_SLOTS_MAX = 4096
 
 /**
- * Pending znodes by path, with open addressing over the tree's own hash of the path. We don't use a
- * Map, because with entries that come and go with every write, V8 allocates a new backing store
- * every few hundred writes. Each old store keeps the next one alive, so the garbage collector would
- * copy megabytes of dead requests.
+ * A hash table of the pending znodes, keyed by path. It uses open addressing, and the same hash of
+ * the path as the tree. We don't use a Map, because every write adds and removes entries, which
+ * makes V8 allocate a new backing store every few hundred writes. Each old store points to its
+ * successor, and so keeps finished requests reachable. The garbage collector would have to copy
+ * megabytes of them.
  */
 export class PendingTable {
   #slots: (PendingNode | undefined)[] = emptySlots(FIRST_SLOTS)
@@ -145,7 +154,7 @@ export class PendingTable {
     return this.#size
   }
 
-  /** The node of a path. */
+  /** Returns the pending znode whose path is the given range of `view`, if there is one. */
   get(hash: number, view: DataView, start: number, length: number): PendingNode | undefined {
     const slots = this.#slots
     const mask = slots.length - 1
@@ -155,7 +164,10 @@ export class PendingTable {
     }
   }
 
-  /** Updates the table after a znode of the tree has got a new id. */
+  /**
+   * Called when the tree has changed a znode's id from `id` to `newId`. Updates the pending znodes
+   * that refer to the old id.
+   */
   moved(id: number, newId: number, hash: number): void {
     const slots = this.#slots
     const mask = slots.length - 1
@@ -164,7 +176,7 @@ export class PendingTable {
     }
   }
 
-  /** Replaces the node with the same path, if there is one, and returns it. */
+  /** Stores `node`. If it replaces a node with the same path, returns that old node. */
   set(node: PendingNode): PendingNode | undefined {
     if (this.#size + 1 > this.#slots.length * 0.5) this.#resize(this.#slots.length * 2)
     const slots = this.#slots
@@ -182,7 +194,7 @@ export class PendingTable {
     return undefined
   }
 
-  /** Removes exactly this node; a node that replaced it stays. */
+  /** Removes `node`. Does nothing if a newer node with the same path has replaced it. */
   delete(node: PendingNode): void {
     const slots = this.#slots
     const mask = slots.length - 1

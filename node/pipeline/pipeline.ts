@@ -45,7 +45,7 @@ import { type EnsembleState, WriteChecks } from './write-checks.ts'
 /** The roles that the pipeline distinguishes. A `learner` is a follower or an observer. */
 export type RoleName = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
-/** Stages that differ by role. */
+/** The request handlers that depend on the member's role. */
 export interface RoleStages {
   /** Handles a write. `pipeline.reader` is past the header. */
   readonly write: (
@@ -56,7 +56,9 @@ export interface RoleStages {
     type: number,
   ) => void
   readonly newSession: (pipeline: Pipeline, connection: Connection, timeoutMs: number) => void
-  /** Called after the password was checked. */
+  /**
+   * Reconnects a client to its existing session. The session's password has already been checked.
+   */
   readonly reattach: (
     pipeline: Pipeline,
     connection: Connection,
@@ -66,8 +68,8 @@ export interface RoleStages {
   /** Makes a local session global, under the same id. */
   readonly upgradeSession: (pipeline: Pipeline, session: Session) => void
   /**
-   * Handles a sync, whose whole frame is `request`. If it is undefined, a sync is treated as a
-   * read.
+   * Handles a sync. `request` is the whole frame. If this is undefined for a role, a sync is
+   * treated as a read.
    */
   readonly sync:
     | ((pipeline: Pipeline, connection: Connection, request: Uint8Array) => void)
@@ -75,8 +77,9 @@ export interface RoleStages {
 }
 
 /**
- * The stages that the pipeline itself calls, and those that differ by role (`stages.ts`). They are
- * passed in as a table, so that they can use the pipeline and each other without an import cycle.
+ * The functions that process requests (`stages.ts`), including those that differ by role. The
+ * pipeline gets them as a table instead of importing them. That way they can use the pipeline and
+ * each other without an import cycle.
  */
 export interface Stages {
   readonly roles: Readonly<Record<RoleName, RoleStages>>
@@ -90,7 +93,10 @@ export interface Stages {
     start: number,
     end: number,
   ) => boolean
-  /** Handles a frame of an impossible length, which may be a four-letter word. */
+  /**
+   * Handles a frame whose length is invalid. The four bytes of the length may really be a
+   * four-letter word.
+   */
   readonly badLength: (
     pipeline: Pipeline,
     connection: Connection,
@@ -102,8 +108,8 @@ export interface Stages {
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
-   * Called at the end of a `Pipeline.turn`. Wakes those of `connections` that no longer need to be
-   * held back.
+   * Resumes those of `connections` that no longer need to be paused for back-pressure. It is called
+   * at the end of a `Pipeline.turn`.
    */
   readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
@@ -111,32 +117,39 @@ export interface Stages {
 /** Decides when a session ends (`session-closer.ts`). */
 export interface Closer {
   /**
-   * Calls `close`, which proposes the closeSession. For a session with many ephemeral znodes, it
-   * first deletes most of them in steps.
+   * Ends a session by calling the callback `close`, which proposes the closeSession. If the session
+   * has many ephemeral znodes, most of them are first deleted in batches.
    */
   close(id: SessionId, close: () => void): void
 }
 
-/** What a change of roles needs to know about the previous role. */
+/** Information about the member's previous role, which is needed when the role changes. */
 interface LastRole {
   /**
-   * The epoch of the last role that served clients. All waiting requests were sent in that epoch.
+   * The epoch in which this member last served clients. All requests that are still waiting for an
+   * answer were sent in that epoch.
    */
   askedIn: number
   /**
-   * The tree is complete for all epochs below this one: it has every transaction of those epochs
-   * that will ever be committed.
+   * For every epoch below this one, the tree has all transactions that will ever be committed in
+   * that epoch.
    */
   wholeBelow: number
-  /** When the role ended, and the database that held its clients' watches at that time. */
+  /**
+   * The time at which the previous role ended, and the database that held the clients' watches at
+   * that time.
+   */
   loss: { readonly database: Database; readonly atMs: number } | undefined
 }
 
 /**
- * The state that the stages of a request share. Everything between two I/O events is one turn:
- * `turn(work)` runs the work, then flushes the log and the connections once. A connection's turn in
- * the `FairQueue` is something else: the time for which a busy member serves that one connection.
- * Each of those runs inside a `Pipeline.turn`.
+ * The state that all stages of request processing share.
+ *
+ * A turn is the handling of one I/O event: `turn(work)` runs the work, and then flushes the
+ * transaction log and the connections once.
+ *
+ * The `FairQueue` uses the word too, for the slice of time in which a busy member serves one
+ * connection. Each such slice runs inside a `Pipeline.turn`.
  */
 export class Pipeline implements ConnectionOwner {
   readonly config: Config
@@ -156,8 +169,8 @@ export class Pipeline implements ConnectionOwner {
   readonly connections: Set<Connection> = new Set()
   readonly gate: SendGate
   /**
-   * True if the `SendGate` has asked the leader to confirm a session, and that request hasn't been
-   * sent yet.
+   * True if the `SendGate` has queued a request for the leader to confirm a session, and that
+   * request hasn't been sent yet.
    */
   #hasAsked = false
   /** Connections that have work, and wait for their turn to be served. */
@@ -165,14 +178,14 @@ export class Pipeline implements ConnectionOwner {
   /** The limits that provide back-pressure. */
   readonly limits: Limits
   readonly memory: MemoryBudget
-  /** Set on a leader or a standalone member, while its role lasts. */
+  /** Decides when sessions end. It exists only while this member leads or runs standalone. */
   closer: Closer | undefined = undefined
   readonly #stages: Stages
   #isCompacting = false
 
   /**
-   * The database. It is replaced only by a restore or a new role, together with everything that is
-   * built on it.
+   * The database is replaced only after a restore or when a new role begins. `startOver` then also
+   * replaces everything that depends on it.
    */
   database!: Database
   checks!: WriteChecks
@@ -187,13 +200,22 @@ export class Pipeline implements ConnectionOwner {
   role: RoleName = 'standalone'
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
-  /** True if the memory was reviewed, and the held-back connections have not been checked since. */
+  /**
+   * True if the clients' memory has been measured again (`MemoryBudget.review`). All connections
+   * that are paused for back-pressure must then be checked at the end of the turn.
+   */
   #isReviewed = false
-  /** Set while ConnectRequests wait for an election (`holdConnects`), oldest first. */
+  /**
+   * The ConnectRequests that are waiting for an election to end, oldest first. The function
+   * `holdConnects` creates this map. It is undefined while requests aren't being held.
+   */
   awaitingElection: Map<Connection, ConnectRequest> | undefined = undefined
   readonly lastRole: LastRole = { askedIn: -1, wholeBelow: -1, loss: undefined }
   readonly sentToLeader: SentToLeader = new SentToLeader(() => this.keepWaitingSessions())
-  /** On a leader, the unconfirmed syncs of its own clients, by token. */
+  /**
+   * On a leader, the syncs from its own clients that a quorum has yet to confirm. The key is the
+   * token from `nextSyncToken`.
+   */
   readonly leaderSyncs: Map<number, OpenSyncOf> = new Map()
   nextSyncToken = 1
 
@@ -202,7 +224,7 @@ export class Pipeline implements ConnectionOwner {
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
   readonly outputs: Outputs<Connection>
-  /** Called when a connection's output from the current `Pipeline.turn` has left. */
+  /** Called after a connection's output has been flushed at the end of a `Pipeline.turn`. */
   onFlushed: ((connection: Connection) => void) | undefined = undefined
 
   constructor(
@@ -246,9 +268,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Switches to `database`, and forgets all sessions and pending changes. The tree must contain
-   * exactly the transactions up to its last zxid, because the digest checks use it as their
-   * starting point.
+   * Switches to `database`, and forgets all sessions and pending changes. The new tree must contain
+   * exactly the transactions up to its last zxid, because the digest checks start from that tree.
    */
   startOver(database: Database): void {
     invariant(this.proposed.length === 0, 'a database is replaced while nothing is on its way')
@@ -280,8 +301,9 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Compares the tree with the leader's digests. Call it with `applied` after each transaction from
-   * the leader. Without an argument, it runs any comparison that is still outstanding.
+   * Compares the tree with the leader's digests. Call this after applying each transaction from the
+   * leader, and pass that transaction. Without an argument, it runs any comparison that is still
+   * outstanding.
    */
   checkDigest(applied?: Txn): void {
     const check = this.#digestCheck
@@ -336,8 +358,9 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Called when the socket is gone. Requests that arrived before, such as a closeSession, are still
-   * executed in the connection's last turn in the `FairQueue`.
+   * Called when the socket is gone. If the connection is waiting in the `FairQueue`, it is served
+   * one last time, so that requests that have already arrived, such as a closeSession, are still
+   * executed.
    */
   broke(connection: Connection, reason: string): void {
     if (!connection.isOpen) return
@@ -364,8 +387,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Ends a `Pipeline.turn`. Flushing output may release held-back connections, whose replies are
-   * then flushed as well.
+   * Ends a `Pipeline.turn`. Flushing output may end the back-pressure on some connections. Those
+   * connections are then served, and their replies are flushed as well.
    */
   #endTurn(): void {
     const { limits } = this
@@ -433,7 +456,10 @@ export class Pipeline implements ConnectionOwner {
     return connection
   }
 
-  /** Restarts the timeout of a connection's session. A learner tells its leader. */
+  /**
+   * Restarts the timeout of a connection's session. A learner also reports the activity of a global
+   * session to its leader.
+   */
   touch(connection: Connection, session: Session): void {
     const { global, local } = this.sessions
     this.gate.touched(connection, session)
@@ -446,10 +472,10 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Restarts the timeouts of sessions whose requests are waiting for this member, so that the wait
-   * can't make them expire. Call this before checking sessions for expiry, and before reporting
-   * them to the leader. A client that doesn't read its replies is excluded, because it causes its
-   * own wait.
+   * Restarts the timeout of each session whose requests are waiting for this member, so that the
+   * wait can't make the session expire. Call this before checking sessions for expiry, and before
+   * reporting sessions to the leader. A client that doesn't read its replies is skipped, because
+   * that client is the cause of the wait.
    */
   keepWaitingSessions(): void {
     const { limits, queue } = this

@@ -10,21 +10,24 @@ import type { WriteRequest } from './request.ts'
 import type { EnsembleState } from './write-checks.ts'
 
 /**
- * Makes transactions durable and committed, and reports that through `deliver` or `deliverEntry`
- * (`commit.ts`).
+ * Logs and commits transactions. Each committed transaction is reported through `deliver` or
+ * `deliverEntry` (`commit.ts`).
  */
 export interface Proposals {
-  /** Takes a transaction, in the order of zxids; returns the size of its log entry in bytes. */
+  /**
+   * Proposes a transaction, and returns the size of its log entry in bytes. Transactions must be
+   * passed in zxid order.
+   */
   propose(request: WriteRequest, config?: Membership): number
-  /** Starts writing, at the end of a `Pipeline.turn`. */
+  /** Starts writing the proposed transactions. It is called at the end of a `Pipeline.turn`. */
   flush(): void
 }
 
 /** Connects a learner to its leader, and a leader to its learners. */
 export interface EnsemblePort {
   /**
-   * Reports that this member's tree differs from the leader's after one of the leader's
-   * transactions.
+   * Reports that this member's tree differs from the leader's tree, because their digests don't
+   * match.
    */
   onWrongTree(): void
   /** Sends a REQUEST or REVALIDATE to the leader. The packet is dropped if there is no leader. */
@@ -32,22 +35,26 @@ export interface EnsemblePort {
   /** Returns the state of the ensemble that a reconfig needs. */
   state(): EnsembleState
   /**
-   * On the leader, whether a silent session may expire, because no learner can still be serving its
-   * client.
+   * Checks whether the leader may expire a session whose client has gone silent. It may do so only
+   * if no learner can still be serving that client.
    */
   mayExpire(session: Session, nowMs: number): boolean
-  /** Whether no quorum has confirmed the leader lately, so that a new leader may already exist. */
+  /**
+   * True if no quorum has confirmed the leader recently, which means that a new leader may already
+   * exist.
+   */
   readonly isLeaseOverdue?: boolean
   /**
-   * True once the member has given up waiting for a lease. Until then, new clients are accepted and
-   * wait for the lease, like the connected ones.
+   * True if the member has given up waiting for the lease that it needs in order to serve clients.
+   * It then refuses new clients. While the member is still waiting, it accepts new clients, and
+   * they wait for the lease together with the connected ones.
    */
   readonly isWithoutLease?: boolean
   /** On the leader, sends an answer to a learner. */
   answer(link: number, packet: QuorumPacket): void
   /**
-   * On the leader, asks a quorum to confirm a sync. `link` is undefined for the leader's own
-   * clients.
+   * Asks a quorum to confirm a sync. Only the leader calls this. `link` is undefined if the sync
+   * comes from one of the leader's own clients.
    */
   sync(token: number, link: number | undefined): void
 }
@@ -62,8 +69,8 @@ export interface PipelinePorts {
   readonly clock: Clock
   readonly timers: Pick<Timers, 'after'>
   /**
-   * The event loop whose time the clients share. Without it, requests count as taking no time, so
-   * no connection has to wait for its turn in the `FairQueue`.
+   * The event loop, whose time the `FairQueue` divides among the clients. If this field is
+   * undefined, requests count as taking no time, so no connection ever has to wait in that queue.
    */
   readonly loop?: EventLoop
   readonly random: Random
@@ -72,9 +79,12 @@ export interface PipelinePorts {
   readonly memory: SystemMemory
   /**
    * Returns the answer to a four-letter word, or undefined if there is no such word. `argument` is
-   * the number after the word, undefined until it arrives.
+   * the number that follows the word. It is undefined if that number hasn't arrived yet.
    */
   readonly fourLetterWord: (word: string, argument: bigint | undefined) => WordAnswer | undefined
-  /** Runs long answers to monitoring and administrators in slices, between other work. */
+  /**
+   * Produces long answers, such as those for monitoring tools and administrators, a slice at a time
+   * between other work.
+   */
   readonly slices: Slices
 }

@@ -25,14 +25,17 @@ import { answerInTurn, frameOf } from './replies.ts'
 import { WriteRequest } from './request.ts'
 import type { Requester } from './write-checks.ts'
 
-/** A request that could not be read becomes an error transaction. */
+/** Turns a request that couldn't be parsed into an error transaction. */
 const REFUSAL: Preparation<ErrorCode> = { prepare: (_checks, _requester, err) => err }
 
 const createSession: Preparation<number, CreateSessionTxn> = {
   prepare: (_checks, _requester, timeoutMs) => ({ type: OpCode.createSession, timeoutMs }),
 }
 
-/** The storage for request bytes, which a transaction refers to until it is applied. */
+/**
+ * Holds a copy of each write request's bytes. The copy is needed because the request's transaction
+ * refers to those bytes until the transaction has been applied.
+ */
 const records = new RecordWriter()
 
 export function prepareWrite(
@@ -54,9 +57,9 @@ export function prepareWrite(
     record = operation.read(keptReader, type)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
-    // For an unreadable request, Apache logs an error transaction without using a new zxid. So we
-    // only reply with the error, and create no transaction. The exception is an unreadable multi,
-    // which gets a new zxid and therefore needs a transaction.
+    // Apache gives no new zxid to a request that can't be parsed, although it logs an error
+    // transaction. So we create no transaction, and only reply with the error. A multi that can't
+    // be parsed is the exception: Apache gives it a new zxid, so we create a transaction too.
     if (type !== OpCode.multi || error instanceof NoTransaction) {
       answerInTurn(pipeline, connection, xid, ErrorCode.marshallingError)
       return
@@ -80,7 +83,10 @@ export function prepareWrite(
   connection.waiting.push(request)
 }
 
-/** Prepares the write of a learner's client. The learner replies when the commit arrives. */
+/**
+ * Prepares a write that a learner has forwarded for one of its clients. The learner replies to the
+ * client when it receives the commit.
+ */
 export function prepareForwarded(
   pipeline: Pipeline,
   requester: Requester,
@@ -134,8 +140,9 @@ function proposeClose(
 }
 
 /**
- * Records in the session table that a session is ending, before its ephemeral znodes are deleted in
- * steps.
+ * Proposes a transaction that marks a session as being closed. The transaction is a createSession
+ * with the special timeout `ENDING_TIMEOUT_MS`. Later transactions delete the session's ephemeral
+ * znodes in batches.
  */
 export function proposeEnding(pipeline: Pipeline, sessionId: SessionId): void {
   proposeInternal(pipeline, sessionId, OpCode.createSession, createSession, ENDING_TIMEOUT_MS)
@@ -151,16 +158,16 @@ export function proposeReap(pipeline: Pipeline, path: string): void {
 }
 
 /**
- * Proposes a change of an ACL on the member's own behalf. The znode's current ACL must allow
- * everything.
+ * Proposes an ACL change that comes from the member itself, not from a client. Use it only for a
+ * znode whose current ACL gives everyone all permissions.
  */
 export function proposeAcl(pipeline: Pipeline, path: string, acl: readonly RawAcl[]): void {
   proposeInternal(pipeline, 0n as SessionId, OpCode.setAcl, setAcl, { path, acl, version: -1 })
 }
 
 /**
- * Makes a local session of this member global. The write that needs the global session is proposed
- * next.
+ * Proposes turning a local session of this member into a global one. Call this just before
+ * proposing a write that needs a global session.
  */
 export function proposeUpgrade(pipeline: Pipeline, { id, timeoutMs }: Session): void {
   proposeInternal(pipeline, id, OpCode.createSession, createSession, timeoutMs)
@@ -193,8 +200,8 @@ export function proposeForwardedSession(
 }
 
 /**
- * Proposes a new session. It is tracked from now on, and the client is answered when its
- * transaction is applied.
+ * Proposes a new session, and starts tracking it right away. The client gets its reply when the
+ * createSession transaction is applied.
  */
 export function proposeSession(
   pipeline: Pipeline,
@@ -211,7 +218,10 @@ export function proposeSession(
   )
 }
 
-/** Turns a request into the next transaction and sends it to the log, to wait for its commit. */
+/**
+ * Turns a request into the next transaction, and proposes that transaction. Returns the
+ * WriteRequest that represents the write until it is committed.
+ */
 function propose<Request>(
   pipeline: Pipeline,
   connection: Connection | undefined,
@@ -230,12 +240,13 @@ function propose<Request>(
   const outcome = operation.prepare(checks, requester, record)
   let body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
   if (failureOf(body) !== undefined) changes.undo()
-  // A reconfig is exempt from the memory limit, because it may be what removes the voter with too
-  // little memory.
+  // A reconfig is exempt from the limit on the tree's memory. That limit may be caused by one voter
+  // with too little memory, and a reconfig is needed to remove that voter.
   else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
   else {
     changes.undo()
-    // Use the same error as for a full disk, which every client knows.
+    // The tree has no memory left for this write. Refuse it with the same error code as for a full
+    // disk, because every client library knows that code.
     body = refusedGrowth(body, ErrorCode.notReadOnly)
   }
   const digest =
@@ -249,8 +260,9 @@ function propose<Request>(
   pipeline.limits.taken(request)
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
-  // Drop the parsed form of a huge multi, and keep only its serialized log entry. Every member may
-  // have one such multi in flight, and the leader has to hold all of them in memory.
+  // To save memory, drop the parsed form of a huge multi, and keep only its serialized log entry.
+  // Every member may have one huge multi in flight, and the leader has to hold all those multis at
+  // once.
   if (isHugeMulti(body.type, request.bytes.length)) request.dropParsed()
   else pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)
@@ -259,16 +271,20 @@ function propose<Request>(
 }
 
 /**
- * Whether a transaction may carry a digest. A refused write changes nothing and carries no digest,
- * as in Apache. A closeSession without a list of paths has no digest either if Apache expects that
- * list, because Apache would read the digest as the list.
+ * Checks whether a transaction may carry a digest. As in Apache, an error transaction has none,
+ * because it changes nothing. If `isListExpected` is true, Apache expects a list of paths in a
+ * closeSession. A closeSession without that list then has no digest, because Apache would mistake
+ * the digest for the list.
  */
 function mayHaveDigest(body: TxnBody, isListExpected: boolean): boolean {
   if (body.type === OpCode.closeSession) return body.paths !== null || !isListExpected
   return body.type !== OpCode.error
 }
 
-/** The configuration that consensus has to use from this transaction on. */
+/**
+ * Returns the new configuration if the transaction is a reconfig. The consensus code must use that
+ * configuration from this transaction on.
+ */
 function proposedConfig(body: TxnBody): Membership | undefined {
   if (body.type !== OpCode.reconfig || body.data === null) return undefined
   return parseMembership(decodeUtf8(body.data, 0, body.data.length), true)

@@ -1,4 +1,7 @@
-/** A member without a quorum that still serves reads (client.md "Read-only mode"). */
+/**
+ * Handles requests on a member that has no quorum but still serves reads (client.md "Read-only
+ * mode").
+ */
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -29,19 +32,24 @@ export function refuseSync(pipeline: Pipeline, connection: Connection, request: 
 }
 
 /**
- * Refuses a new global session, because only local sessions work without a quorum (`beginSession`).
- * Apache answers with a reply header instead of a ConnectResponse, which no client can read.
+ * Refuses a new global session by closing the connection. Only local sessions work without a quorum
+ * (see `beginSession`). Apache first sends an ordinary reply header. We don't, because clients
+ * expect a ConnectResponse and can't read that header.
  */
 export function refuseNewSession(_pipeline: Pipeline, connection: Connection): void {
   connection.close('a new session needs a quorum')
 }
 
 /**
- * Refuses to resume a session. A local session ends when its member changes roles. As in Apache,
- * the client is told that the session has expired. Otherwise it would keep asking for that session,
- * and never open a read-only one. This answer never wrongly expires a live global session that this
- * member doesn't know. The client of such a session has seen a later zxid than this member, so it
- * was already refused for that reason.
+ * Refuses to resume a session while this member is read-only.
+ *
+ * A local session ends when its member changes roles. As in Apache, the member tells the client
+ * that the session has expired. Otherwise the client would keep asking for that session, and never
+ * open a read-only one.
+ *
+ * With local sessions enabled, any unknown session is assumed to be local. That is safe. If this
+ * member doesn't know a live global session, the session's client has seen a later zxid than this
+ * member has. Such a client is refused before this function is called.
  */
 export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
   if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {

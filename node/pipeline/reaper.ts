@@ -7,11 +7,14 @@ import type { Pipeline } from './pipeline.ts'
 import { proposeReap } from './prepare.ts'
 
 /**
- * Deletions are spread evenly over time. Each time the reaper wakes up, it proposes the deletions
- * that are due in this many milliseconds.
+ * The usual time between two batches of deletions. The size of a batch is chosen so that the
+ * deletions that `maxPerMinute` allows are spread evenly over the minute.
  */
 const WAKE_UP_MS = 100
-/** The limit for the total length of the paths whose deletions are in flight. */
+/**
+ * Limits how many deletions may be proposed but not yet applied. The limit is on the total length
+ * of their paths.
+ */
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
 /** Deletes containers that became empty and TTL znodes that have expired. */
@@ -21,8 +24,8 @@ export class Reaper {
   readonly #options: Config['limits']['containers']
   readonly #check: Alarm
   /**
-   * The znodes to delete. They are stored as ids, because their paths together may be as large as
-   * the tree.
+   * The ids of the znodes to delete. We don't store their paths, because all those paths together
+   * could take as much memory as the tree.
    */
   #due: number[] = []
   readonly #inFlight = { characters: 0, untilZxid: 0n }
@@ -88,8 +91,8 @@ interface ReapRules {
 }
 
 /**
- * Ids of containers and TTL znodes that are due for deletion. The caller proposes a deleteContainer
- * for each; its preparation checks the state again.
+ * Returns the ids of the containers and TTL znodes that are due for deletion. The caller proposes a
+ * deleteContainer for each of them. Each znode is checked again when its deletion is prepared.
  */
 export function reapable(tree: DataTree, rules: ReapRules): number[] {
   const due: number[] = []

@@ -50,8 +50,8 @@ export function onFrame(
 }
 
 /**
- * Decides whether the request is executed, waits or is refused. Returns false if no further frame
- * should be taken.
+ * Decides whether to execute, delay or refuse the request. Returns false if the connection must not
+ * process its next frame now.
  */
 function admit(pipeline: Pipeline, connection: Connection, xid: number, type: number): boolean {
   const operation = operationOf(type)
@@ -75,7 +75,8 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   const { session } = connection
   if (session === undefined || session.isGone) {
-    // Apache drops such requests silently. Closing the connection at least tells the client.
+    // Apache silently drops a request whose session is gone. We close the connection instead, so
+    // that the client notices.
     connection.close('its session is not known any more')
     return false
   }
@@ -98,8 +99,9 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
   if (limits.mustWait(weight)) {
-    // The request's bytes came with the last chunk or before, so `heardAtMs` is its arrival time.
-    // Nothing more is read while it waits.
+    // Use the time of the last read from the socket (`heardAtMs`) as the request's arrival time,
+    // because the request can't have arrived later. Nothing more is read from this connection while
+    // the request waits.
     limits.throttle(connection, {
       bytes: frameOf(reader),
       weight,
@@ -112,17 +114,18 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
 }
 
 /**
- * Checking whether a connection must yield to other clients means reading the clock. So for cheap
- * requests, the check runs only once in this many requests. The number must be a power of two.
+ * A busy connection regularly checks whether it should let other clients be served. That check
+ * reads the clock, which is too costly to do for every cheap request. So it runs once in this many
+ * cheap requests. The number must be a power of two.
  */
 export const REQUESTS_PER_CHECK = 16
 /**
- * With more output than this, the member checks after every request whether the connection must
- * yield.
+ * If a connection has more unsent output than this, the member checks after every request whether
+ * it should serve other clients first.
  */
 const MUCH_OUTPUT_BYTES: number = 64 << 10
 
-/** Whether the connection's next request is taken at once. If not, the connection waits. */
+/** Whether the connection may process its next request right away, instead of waiting. */
 function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: boolean): boolean {
   if (!limits.mayRead(connection)) return false
   const isCheckDue =
@@ -133,8 +136,10 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
 }
 
 /**
- * Whether a read must wait until there is enough memory for its reply. A read that is executed
- * again after a role change must not wait, because a write may be queued right behind it.
+ * Checks whether a read is so large that it may have to wait until there is memory for its reply.
+ * There is one exception. After a role change, the member executes a connection's unanswered
+ * requests again. Reads among those requests must not wait, because a write may be queued right
+ * behind them.
  */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
@@ -154,7 +159,10 @@ function weightOf({ reader }: Pipeline, { idBytes }: Connection, type: number): 
   return writeWeight(type, reader.bytes, reader.position, reader.end, idBytes)
 }
 
-/** Counts the request towards the rate of its session, and answers it if it is refused. */
+/**
+ * Counts the request towards its session's rate limit. If the limit refuses the request, replies
+ * with an error and returns true.
+ */
 function isRefusedForRate(
   pipeline: Pipeline,
   connection: Connection,
@@ -170,7 +178,10 @@ function isRefusedForRate(
   return true
 }
 
-/** Answers the request of a confined user if it names a path outside its subtrees. */
+/**
+ * Checks the request of a user who is confined to certain subtrees. If the request names a path
+ * outside them, replies with an error and returns true.
+ */
 function isRefusedForPath(
   pipeline: Pipeline,
   connection: Connection,
@@ -218,8 +229,9 @@ function execute(
 }
 
 /**
- * Hands a request to its route, which differs by role for writes and syncs. If it is still in
- * flight afterwards, its bytes count as in flight too.
+ * Passes a request to the code that handles its kind. For writes and syncs, that code depends on
+ * the member's role. If the request is still unanswered afterwards, its size counts towards the
+ * limits for requests in flight.
  */
 function dispatch(
   pipeline: Pipeline,
@@ -263,7 +275,10 @@ function dispatch(
   if (queueMs + tookMs >= slowRequests.notableMs) slowRequests.taken(newest, queueMs, tookMs)
 }
 
-/** The error that refuses a write without a transaction, or `ok`. */
+/**
+ * Returns an error code if the write must be refused right away, without creating a transaction.
+ * Otherwise returns `ok`.
+ */
 function refusalOf(
   pipeline: Pipeline,
   connection: Connection,
@@ -277,7 +292,7 @@ function refusalOf(
   return checkEagerly(pipeline, connection, operation, type)
 }
 
-/** Routes a write of a local session, which only this member knows. */
+/** Routes a write from a local session, which is a session that only this member knows about. */
 function dispatchLocalWrite(
   pipeline: Pipeline,
   connection: Connection,
@@ -295,9 +310,9 @@ function dispatchLocalWrite(
     session.isCloseAsked = true
     defer(pipeline, connection)
   } else if (session.isCloseAsked) {
-    // Refuse the write, because the session is being closed. The write might upgrade the session to
-    // a global one, and the pending close of the local session would leave that global session
-    // open.
+    // Refuse the write, because the client has already asked to close this local session. The write
+    // might upgrade the session to a global one. The pending close would then end only the local
+    // session, and the global session would stay open.
     answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (admitLocalWrite(pipeline, connection, session, xid, type)) {
     pipeline.roleStages.write(pipeline, connection, operation, xid, type)
@@ -305,8 +320,8 @@ function dispatchLocalWrite(
 }
 
 /**
- * Makes the request wait for an earlier write of its session, or for room for its reply. Its frame
- * is copied.
+ * Copies the request's frame and queues it. The request waits until an earlier write of its session
+ * has finished, or until there is memory for its reply.
  */
 function defer(pipeline: Pipeline, connection: Connection): void {
   const bytes = frameOf(pipeline.reader)

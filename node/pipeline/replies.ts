@@ -11,7 +11,10 @@ import type { Waiting } from './request.ts'
 export const REPLY_HEADER_BYTES = 16
 export const REQUEST_HEADER_BYTES = 8
 
-/** A copy of the whole request; the reader is past the header. */
+/**
+ * Returns a copy of the whole request, including its header. `reader` must be positioned right
+ * after the header.
+ */
 export function frameOf(reader: Reader): Uint8Array {
   return copyOf(reader.bytes, reader.position - REQUEST_HEADER_BYTES, reader.end)
 }
@@ -23,7 +26,10 @@ export function beginReply(out: Writer, xid: number, zxid: bigint): number {
   return mark
 }
 
-/** Ends a reply that was begun. An error other than 0 removes the body. */
+/**
+ * Finishes a reply that was started with `beginReply`. If `err` isn't 0, the reply's body is
+ * removed.
+ */
 export function endReply(out: Writer, mark: number, err: number): void {
   if (err !== 0) {
     out.rewind(mark + 4 + REPLY_HEADER_BYTES)
@@ -69,7 +75,7 @@ export function queue({ limits }: Pipeline, connection: Connection, request: Wai
   limits.taken(request)
 }
 
-/** Like `countLatency`, for a write, which is also logged if it was slow. */
+/** Records the latency of a write with `countLatency`, and logs the write if it was slow. */
 export function observeLatency(
   pipeline: Pipeline,
   connection: Connection,
@@ -84,8 +90,8 @@ export function observeLatency(
 }
 
 /**
- * Records that a request was answered `latencyMs` after it arrived, and that the client has seen
- * `zxid`.
+ * Records the latency of an answered request, and notes `zxid` as the last zxid that the client has
+ * seen.
  */
 export function countLatency(
   pipeline: Pipeline,

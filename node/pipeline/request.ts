@@ -8,14 +8,15 @@ const NO_BYTES: Uint8Array = new Uint8Array(0)
 const SESSION_BYTES = 8
 
 /**
- * A write that this member prepared, from its proposal to its commit. In an ensemble, it also
- * serves as the entry that the consensus code replicates, and holds the serialized transaction.
+ * A write request that this member has prepared, tracked from its proposal until its commit. In an
+ * ensemble, this object holds the serialized transaction, and is also the entry that the consensus
+ * code replicates.
  */
 export class WriteRequest {
   readonly waits = 'commit'
   /**
-   * The client's connection. It is undefined for requests from session expiry, the reaper or a
-   * learner.
+   * The client's connection. It is undefined if the write comes from a learner, from the expiry of
+   * a session, or from the clean-up of container and TTL znodes.
    */
   readonly connection: Connection | undefined
   readonly type: number
@@ -24,15 +25,15 @@ export class WriteRequest {
   /** When the request arrived, by the monotonic clock. */
   readonly receivedAtMs: number
   /**
-   * True if the role that proposed it has ended. No client on this member waits for the write any
-   * more, though it may still be committed.
+   * True if the role in which this member proposed the write has ended. No client on this member
+   * waits for the write any more, but the write may still be committed.
    */
   isAbandoned = false
   /** The log entry; empty on a standalone member. */
   bytes: Uint8Array = NO_BYTES
-  /** The size of the log entry. It is set on a standalone member too. */
+  /** The size of the log entry. Unlike `bytes`, it is also set on a standalone member. */
   sizeBytes = 0
-  /** What this request adds to the memory of the tree (`TreeGrowth`). */
+  /** The number of bytes by which this request increases the tree's memory use (`TreeGrowth`). */
   growthBytes = 0
   /** What the client sent, kept for the audit log only. */
   frame: Uint8Array | undefined = undefined
@@ -46,13 +47,16 @@ export class WriteRequest {
     this.receivedAtMs = receivedAtMs
   }
 
-  /** Frees the parsed transaction, so that only `bytes` hold it. */
+  /**
+   * Frees the parsed body of the transaction. Afterwards the body exists only in serialized form,
+   * in `bytes`.
+   */
   dropParsed(): void {
     this.txn = { ...this.txn, body: { type: OpCode.multi, txns: [] } }
   }
 }
 
-/** A learner's write, in flight to the leader and back. */
+/** A write that this learner has forwarded to the leader, and that hasn't been answered yet. */
 export class ForwardedWrite {
   readonly waits = 'forwarded'
   readonly xid: number
@@ -69,7 +73,7 @@ export class ForwardedWrite {
     this.receivedAtMs = receivedAtMs
   }
 
-  /** Its whole frame, in case it has to be sent to another leader. */
+  /** The client's whole frame, in case the write has to be sent to another leader. */
   get bytes(): Uint8Array {
     return this.#data.subarray(SESSION_BYTES)
   }
@@ -87,7 +91,7 @@ export interface OpenSync {
   isAnswered: boolean
 }
 
-/** A sync, and the connection that waits for it. */
+/** A pending sync request, and the connection that waits for its answer. */
 export interface OpenSyncOf {
   readonly connection: Connection
   readonly sync: OpenSync
@@ -99,7 +103,10 @@ export interface OpenSyncOf {
  */
 interface DeferredRequest {
   readonly waits: 'turn'
-  /** Set once it has had to wait for room for its reply (`Limits.waitsForRoom`). */
+  /**
+   * True if the request is a read with a large reply. This is computed only when the member is
+   * running out of memory for replies (`Limits.waitsForRoom`).
+   */
   isLarge?: boolean
   readonly bytes: Uint8Array
   readonly receivedAtMs: number
@@ -114,14 +121,17 @@ interface DeferredAnswer {
 }
 
 /**
- * The weight of a heavy request, which counts towards its connection's limit (`Limits.weigh`). A
- * write weighs its estimated memory. Another request weighs its size, but a read that may take long
- * has a fixed minimum weight.
+ * The cost ("weight") of an expensive request. The total weight of a connection's unanswered
+ * requests is limited (`Limits.weigh`). The weight of a write is its estimated memory use. The
+ * weight of any other request is its size. Reads that may take a long time have a minimum weight.
  */
 interface Weight {
   readonly connection: Connection
   readonly weight: number
-  /** Whether the request is in a lane, which only writes can be. */
+  /**
+   * Whether the request counts towards the member's memory limits for writes in flight (`Lanes`).
+   * This is true only for writes.
+   */
   isInLane: boolean
 }
 

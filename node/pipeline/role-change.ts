@@ -1,15 +1,18 @@
 /**
- * Keeps clients connected across a change of roles. Apache closes every connection of every member
- * when the leader is lost. Here, clients stay connected, and their pending requests are answered
- * once the member has its next role.
+ * Keeps clients connected while this member changes its role. Apache closes every connection of
+ * every member when the leader is lost. In zkcluster, clients stay connected, and their pending
+ * requests are answered once the member has its next role.
  *
- * Suppose a write was sent to a leader of epoch e, and has no reply yet. Its outcome is certain
- * once this member serves in a later epoch. Either the write is in the new leader's history, and
- * was answered when that history was delivered (`SentToLeader.askedBy`). Or it will never be
- * committed, and is sent again. There are two cases in which the outcome stays unknown. If the
- * member serves in epoch e again, the leader may still propose the write. If the member received a
- * snapshot or had to rebuild its tree, it has not seen the individual transactions. In both cases,
- * the connection is closed.
+ * Suppose that a write was sent to the leader of epoch e, and has no reply yet. Once this member
+ * serves in a later epoch, the write's outcome is certain:
+ * - If the write is in the new leader's history, it was answered when this member applied that
+ *   history (`SentToLeader.askedBy`).
+ * - Otherwise the write will never be committed, and the member sends it again.
+ *
+ * In two cases the outcome stays unknown, so the connection is closed:
+ * - The member serves in epoch e again. The leader may then still propose the write.
+ * - The member received a snapshot or had to rebuild its tree. It then hasn't seen the individual
+ *   transactions.
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { readTimeoutMs } from '../sessions/lease-times.ts'
@@ -24,37 +27,41 @@ import { answerInTurn } from './replies.ts'
 import type { Waiting } from './request.ts'
 import { oldestForwarded } from './sent-to-leader.ts'
 
-/** An established role, and what it means for earlier requests. */
+/**
+ * The epoch in which this member starts to serve. The member uses it to decide whether unanswered
+ * writes from earlier epochs can be sent again.
+ */
 export interface EstablishedEpoch {
   readonly epoch: number
   /**
-   * True if this member has applied every transaction of earlier epochs that will ever be
-   * committed.
+   * True if this member has applied all committed transactions of earlier epochs, and no more of
+   * them can be committed later.
    */
   readonly isHistoryWhole: boolean
 }
 
-/** Takes no further requests; those in flight are still answered. */
+/** Stops accepting requests. Requests that are already in flight are still answered. */
 export function suspend(pipeline: Pipeline): void {
   pipeline.checkDigest()
   pipeline.isServing = false
   for (const connection of pipeline.connections) {
-    // Don't pause a connection that has sent nothing yet. It may be a probe that asks whether this
-    // member is serving.
+    // Don't pause a connection that has sent nothing yet. It may be a health probe that is about to
+    // ask whether this member is serving.
     if (connection.phase !== Phase.fresh) connection.pause(Pause.noRole)
   }
 }
 
 /**
- * Handles the end of a role, which may not have served yet. Clients wait for the next role if they
- * can. They may get their replies from the transactions that the next role delivers before it
- * starts serving.
+ * Handles the end of a role, even one in which the member never started serving. Where possible,
+ * clients stay connected and wait for the next role. Their pending writes may be answered before
+ * the member serves again, because the next role first applies the committed transactions.
  */
 export function loseRole(pipeline: Pipeline, reason: string): void {
   suspend(pipeline)
   const { connections, database, lastRole, ports } = pipeline
-  // If several roles end in a row, keep the record of the first one. It has the database from which
-  // the clients were last served, and that database may be replaced between two roles.
+  // If several roles end without serving in between, keep the `lastRole.loss` of the first one. It
+  // must name the database from which the clients were last served, and the member may have
+  // replaced that database since.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
     if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
@@ -63,7 +70,7 @@ export function loseRole(pipeline: Pipeline, reason: string): void {
   forgetRequests(pipeline)
 }
 
-/** Stops serving; requests in flight get no reply. */
+/** Stops serving, and closes the clients' connections. Requests in flight get no reply. */
 export function abandon(pipeline: Pipeline, reason: string): void {
   pipeline.checkDigest()
   pipeline.isServing = false
@@ -79,7 +86,10 @@ export function useDatabase(pipeline: Pipeline, database: Database): void {
   abandon(pipeline, 'what it watches was replaced')
 }
 
-/** Abandons this member's proposals. The connections that stay open keep their pending requests. */
+/**
+ * Stops waiting for this member's own proposals, and for answers from the leader. Connections that
+ * stay open keep their pending requests.
+ */
 function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipeline): void {
   for (let own = proposed.shift(); own !== undefined; own = proposed.shift()) {
     own.isAbandoned = true
@@ -90,9 +100,11 @@ function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipelin
 }
 
 /**
- * Takes on an established role, with the current database. A client that waited during the
- * election stays connected if its session still exists, the tree that has its watches wasn't
- * replaced, and this member knows the outcome of all its requests.
+ * Starts a newly established role, using the current database. A client that waited during the
+ * election stays connected if all of these hold:
+ * - Its session still exists.
+ * - The tree that holds its watches wasn't replaced.
+ * - This member knows the outcome of all its requests.
  */
 export function assume(pipeline: Pipeline, role: RoleName, established?: EstablishedEpoch): void {
   const { connections, lastRole, ports } = pipeline
@@ -103,13 +115,15 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
   pipeline.startOver(pipeline.database)
   const nowMs = ports.clock.monotonicMs()
   for (const connection of connections) {
-    // These connections have sent no request yet.
+    // Skip connections that can't have sent a request yet, because they are new or are still
+    // resuming a session.
     if (connection.phase === Phase.fresh || connection.wanted !== undefined) continue
     const reason = closeReason(pipeline, connection, established, nowMs)
     if (reason !== undefined) connection.close(reason)
     else if (connection.session !== undefined) {
       keep(pipeline, connection.session, nowMs)
-      // The new leader does not know yet that this member serves the session.
+      // The new leader doesn't know yet that this member serves the session, and might expire it.
+      // So mark the session as needing the leader's confirmation.
       pipeline.gate.doubt(connection)
       if (established?.epoch === lastRole.askedIn)
         claim(pipeline, connection, connection.session, nowMs)
@@ -143,11 +157,13 @@ function closeReason(
     return 'what it watches was replaced'
   }
   if (!database.sessions.has(session.id)) return 'its session ended while there was no leader'
-  // Close a connection whose session has moved. Its unread requests may be older than the move, and
-  // a new leader, which doesn't know of the move, would execute them.
+  // Close the connection if its session has moved to another member. The connection may still hold
+  // unread requests from before the move. A new leader doesn't know of the move, and would execute
+  // those stale requests.
   if (sentToLeader.isMoved(connection)) return 'its session has moved to another member'
   if (oldestForwarded(connection) === undefined) return undefined
-  // Writes may be sent again once their outcome is known and no leader will propose them any more.
+  // A write may be sent again only if the original can never be committed. That is certain once a
+  // later epoch has begun, and this member has applied all transactions of the earlier epochs.
   const isDecided = established?.isHistoryWhole === true && established.epoch > lastRole.askedIn
   if (!isDecided) return 'the outcome of its requests is unknown'
   const silentMs = nowMs - loss.atMs
@@ -157,10 +173,12 @@ function closeReason(
 }
 
 /**
- * Whether a connection can stay open until the member has its next role. It can't if it has a local
- * session, which ends with the role. It also can't if it waits for one of this member's own
- * proposals, because the frame isn't kept for resending. A client that is re-attaching here should
- * wait, because it may be coming from a hanging leader, and would go back there if it were refused.
+ * Checks whether a connection can stay open until the member has its next role.
+ * - A connection with a local session can't, because that session ends with the role.
+ * - A connection can't if it waits for a write that this member proposed itself, because the
+ *   request isn't kept for resending.
+ * - A client that is still resuming its session can. That client may have left a leader that hangs,
+ *   and would go back to that leader if this member refused it.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
@@ -184,10 +202,11 @@ function keep(pipeline: Pipeline, session: Session, nowMs: number): void {
 }
 
 /**
- * Claims a session after this learner has reconnected to the same leader, which still associates
- * the session with the old link. Without this, the leader would refuse the next write, because the
- * session would seem to have moved. A client that was silent for long may really have moved, so its
- * session is not claimed.
+ * Tells the leader that this learner still serves a session, after the learner has reconnected to
+ * the same leader. The leader still associates the session with the learner's previous connection.
+ * Without this message, it would conclude that the session has moved, and refuse the next write.
+ * Nothing is sent if the client has been silent for a long time, because that client may really
+ * have moved.
  */
 function claim(
   pipeline: Pipeline,
@@ -200,7 +219,10 @@ function claim(
   claimSession(pipeline, connection, id, timeoutMs)
 }
 
-/** Resends what a connection still waits for, in order, before any new frame is read. */
+/**
+ * Resubmits the connection's unanswered requests in their original order. This happens before any
+ * new request is read from the connection.
+ */
 function askAgain(pipeline: Pipeline, connection: Connection): void {
   const { waiting, wanted } = connection
   if (wanted !== undefined) {

@@ -1,9 +1,9 @@
 /**
- * Decides when output may go to a client (docs/internals/sessions.md). Every frame that a client
- * receives makes it believe that it is connected for another two thirds of its timeout. So the
- * member sends output only if no leader can expire the session within that time. Otherwise it
- * withholds the output. A session without ephemeral znodes holds no lock, and gets its output for
- * as long as the member serves.
+ * Decides when output may go to a client (docs/internals/sessions.md). Each time a client receives
+ * a frame, it considers itself connected for another two thirds of its session timeout, and may
+ * rely on its locks. So the member sends output only if no leader can expire the session within
+ * that time. Otherwise the member withholds the output. A session without ephemeral znodes can't
+ * hold a lock, so it gets its output for as long as the member serves clients.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Config } from '../config/config.ts'
@@ -33,23 +33,29 @@ export class SendGate {
   /** Connections with withheld output. */
   readonly #waiting = new Set<Connection>()
   /**
-   * The connections whose last ping arrived in time, before the member would have begun to withhold
-   * their output. The Java client normally pings early enough for that.
+   * The connections whose last ping arrived in time. The member withholds a client's output if its
+   * ping is late. The Java client normally pings early enough.
    */
   readonly #punctual = new WeakSet<Connection>()
   /**
-   * For each connection, the due time of the last ping that this member has assumed without
-   * receiving it (`#assumePing`).
+   * For each connection, the time of its last assumed ping. The member acts as if a ping had
+   * arrived when the client's real ping is late (see `#assumePing`).
    */
   readonly #assumedPingMs = new WeakMap<Connection, number>()
-  /** The end of the member's lease. A standalone member needs none. */
+  /**
+   * The time at which the member's lease ends (sessions.md "The lease"). A standalone server needs
+   * no lease.
+   */
   #endMs = Number.POSITIVE_INFINITY
   /**
-   * The time until which the member keeps serving sessions that need no lease. Most sessions
-   * without ephemeral znodes need none (see `needsLease`).
+   * The time until which the member keeps serving sessions that don't depend on its lease. That
+   * covers most sessions without ephemeral znodes (see `needsLease`).
    */
   #serviceEndMs = Number.POSITIVE_INFINITY
-  /** True if this member is a learner, and its leader confirms sessions. */
+  /**
+   * True if this member is a learner, and can ask its leader to confirm that a session is still
+   * alive.
+   */
   #asksLeader = false
 
   constructor(owner: GateOwner) {
@@ -69,8 +75,8 @@ export class SendGate {
     this.#serviceEndMs = serviceEndMs
     this.#asksLeader = asksLeader
     // If this member's lease has lapsed, the leader must confirm every session again. The leader
-    // doesn't wait for reports from a member without a lease, so it may have expired some sessions
-    // meanwhile.
+    // may have expired some of them, because it doesn't wait for session reports from a member
+    // without a lease.
     if (hasLapsed && this.#hasLease) for (const each of this.#owner.connections) this.doubt(each)
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
   }
@@ -81,19 +87,24 @@ export class SendGate {
   }
 
   /**
-   * Whether the client may believe that it holds a lock. Such a client must notice a disconnection
-   * before it loses the lock.
+   * Checks whether this member must hold its lease (sessions.md "The lease") in order to send
+   * output to the session. That is the case if the client may believe that it holds a lock. Such a
+   * client must notice a disconnection before it loses the lock.
    */
   needsLease({ id, isClosing }: Session): boolean {
     const { config, database } = this.#owner
     if (!config.sessions.hasLockGuarantee) return false
     // A session that is ending needs the lease even if it has no ephemeral znodes left. Its znodes
-    // may have been deleted in steps, before the transaction that ends the session.
+    // may have been deleted in batches ahead of its closeSession, while its client still believes
+    // that it holds a lock.
     if (isClosing || database.sessions.get(id) === ENDING_TIMEOUT_MS) return true
     return database.tree.ephemerals.countOf(id) > 0
   }
 
-  /** Notes that a ping has arrived. Call this before the ping restarts the timeout. */
+  /**
+   * Records whether a ping has arrived in time. Call this before restarting the session's timeout
+   * for that ping.
+   */
   pinged(connection: Connection, session: Session): void {
     const isInWindow = this.#isInWindow(connection.touchedAtMs, session)
     if (isInWindow && !this.#isPingAssumed(connection)) this.#punctual.add(connection)
@@ -117,8 +128,9 @@ export class SendGate {
   }
 
   /**
-   * Marks a session as needing the leader's confirmation, because the leader may expire it without
-   * waiting for this member's next report.
+   * Marks a session as needing the leader's confirmation that it is still alive. Call this if the
+   * leader may have expired the session, or may do so before it gets this member's next report of
+   * active sessions.
    */
   doubt(connection: Connection): void {
     connection.doubt = { isAsked: false }
@@ -126,8 +138,8 @@ export class SendGate {
 
   /**
    * Records that the leader has confirmed the session and restarted its timeout. `doubt` is the
-   * value of `connection.doubt` when the member asked. If the session was marked as doubtful again
-   * since then, it still needs another confirmation.
+   * value that `connection.doubt` had when this member asked the leader. If that value has changed
+   * since, a new reason for doubt has come up, and the session needs another confirmation.
    */
   confirmed(connection: Connection, doubt: Connection['doubt']): void {
     if (connection.doubt !== doubt) return
@@ -137,7 +149,8 @@ export class SendGate {
 
   /** Whether output may leave now. */
   isOpen({ doubt, session, touchedAtMs }: Connection): boolean {
-    // These sessions own no ephemeral znodes, so they hold no lock.
+    // A connection without a live global session owns no ephemeral znodes. It holds no lock, so its
+    // output is always safe to send.
     if (session === undefined || session.isLocal || session.isGone) return true
     const isConfirmed = doubt === undefined || !this.#asksLeader
     if (this.#hasLease && isConfirmed && this.#isInWindow(touchedAtMs, session)) return true
@@ -145,10 +158,11 @@ export class SendGate {
   }
 
   /**
-   * Tries to make it safe to send the connection's withheld output, and returns whether the output
-   * may be sent now. A late reply restarts the session's timeout, because some clients do not ping
-   * while they wait for a reply. A notification must not restart it, or notifications would keep
-   * the session of a dead client alive.
+   * Tries to make it safe to send the connection's withheld output, and returns whether it may be
+   * sent now. If the output contains a reply and the client has been silent for too long, this
+   * method restarts the session's timeout. That is needed because some clients don't ping while
+   * they wait for a reply. Watch notifications alone never restart the timeout, because they would
+   * keep the session of a dead client alive.
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
@@ -175,12 +189,13 @@ export class SendGate {
   }
 
   /**
-   * Some clients, such as the Rust crate `zookeeper`, ping only after two thirds of their timeout.
-   * For them, the member acts as if a ping had arrived at the moment when it would begin to
-   * withhold their output (the end of the send window), but only once until it hears from the
-   * client again. The session's expiry moves by as much as the window does, so this is safe for any
-   * client. It is skipped for a client that is known to ping in time, where it would only delay the
-   * expiry.
+   * Acts as if the client had pinged at the last moment before its output would be withheld. This
+   * helps clients that ping only after two thirds of their timeout, such as the Rust crate
+   * `zookeeper`. The member assumes at most one ping until it hears from the client again.
+   *
+   * This is safe for any client: the member sends output for longer, but the session's expiry is
+   * postponed by the same amount. No ping is assumed for a client that is known to ping in time,
+   * because that would only delay the expiry.
    */
   #assumePing(connection: Connection, session: Session): void {
     if (this.#punctual.has(connection) || this.#isPingAssumed(connection)) return

@@ -12,16 +12,19 @@ export interface Revalidation {
   readonly connection: Connection
   readonly id: SessionId
   readonly timeoutMs: number
-  /** The value of `connection.doubt` when the revalidation was sent. */
+  /**
+   * The value of `connection.doubt` when the revalidation was sent. It is defined if the learner
+   * needed the leader to confirm that the session was still alive.
+   */
   readonly doubt: Connection['doubt']
 }
 
-/** What a learner has sent to its leader and has no answer to yet. */
+/** Tracks the requests that a learner has sent to its leader and that haven't been answered yet. */
 export class SentToLeader {
   /**
-   * Connections whose session is being created. A connection that ends stays here until its
-   * transaction arrives. Removing it earlier would need a search, and thousands of connections may
-   * end together.
+   * Connections whose session is being created. A closed connection stays in this map until its
+   * createSession transaction arrives. Removing it earlier would mean searching the map, which is
+   * too slow when thousands of connections close together.
    */
   readonly #creating = new Map<SessionId, Connection>()
   /** The unanswered revalidations by session, oldest first. */
@@ -30,32 +33,36 @@ export class SentToLeader {
   readonly #syncs: Ring<OpenSyncOf> = new Ring()
   #touched: Session[] = []
   /**
-   * For each re-attached connection, the leader's last zxid when it confirmed the session. The
-   * session's transactions up to that zxid were requested by an earlier connection.
+   * For each connection that has resumed an existing session, the leader's last zxid when it
+   * confirmed the session. The session's transactions up to that zxid were requested through an
+   * earlier connection.
    */
   readonly #since = new Map<Connection, Zxid>()
   /**
-   * For each connection, how many writes of its local session were already in flight when it
-   * attached.
+   * For each connection that has resumed a local session, the number of writes from earlier
+   * connections that are still in flight.
    */
   readonly #toSkip = new Map<Connection, number>()
-  /** The connections whose session has committed a write that came from another connection. */
+  /**
+   * The connections whose session has moved. A connection is added when a write of its session is
+   * committed, but that write came from another connection.
+   */
   readonly #moved = new WeakSet<Connection>()
-  /** Sessions of the observers that follow this member, with their time-outs. */
+  /** The sessions that this member's observers have reported as active, each with its timeout. */
   readonly #relayed = new Map<SessionId, number>()
   readonly #beforeReport: () => void
 
   /**
-   * `beforeReport` is called before each PING reply is built. Sessions that it touches are still
-   * included in that reply.
+   * `beforeReport` is called before each PING reply is built. If it calls `touch` for a session,
+   * that session is included in the same reply.
    */
   constructor(beforeReport: () => void = () => {}) {
     this.#beforeReport = beforeReport
   }
 
   /**
-   * Handles the loss of the leader. Writes that were sent to it keep waiting, because their outcome
-   * becomes known later.
+   * Forgets the pending requests when the leader is lost. Forwarded writes are the exception: they
+   * keep waiting, because this member learns later whether they were committed.
    */
   end(): void {
     this.#creating.clear()
@@ -86,7 +93,10 @@ export class SentToLeader {
     this.#relayed.set(session, timeoutMs)
   }
 
-  /** Data of the next PING reply. */
+  /**
+   * Returns the payload of the next PING reply, which lists the sessions that were active since the
+   * previous reply. The list is then cleared.
+   */
   takeTouches(): Uint8Array {
     this.#beforeReport()
     const touched = this.#touched
@@ -99,16 +109,16 @@ export class SentToLeader {
   }
 
   /**
-   * Skips the next `count` commits of the connection's session, which this connection didn't
-   * request.
+   * Records that the next `count` commits of this session were requested through an earlier
+   * connection, so that `askedBy` doesn't attribute them to `connection`.
    */
   passOver(connection: Connection, count: number): void {
     if (count > 0) this.#toSkip.set(connection, count)
   }
 
   /**
-   * Whether the session still has writes in flight that this connection did not request (see
-   * `passOver`).
+   * Checks whether the connection's session still has writes in flight that came from an earlier
+   * connection (see `passOver`).
    */
   isPassingOver(connection: Connection): boolean {
     return this.#toSkip.has(connection)
@@ -119,8 +129,8 @@ export class SentToLeader {
   }
 
   /**
-   * Closes connections that wait for a revalidation of the session. The leader's answer to that
-   * revalidation will be ignored.
+   * Closes the connections that are waiting for the leader to revalidate the session `id`. The
+   * leader's answers for those connections will be ignored.
    */
   closeRevalidating(id: SessionId, reason: string): void {
     for (const { connection } of this.#revalidations.get(id) ?? []) connection.close(reason)
@@ -138,8 +148,8 @@ export class SentToLeader {
   }
 
   /**
-   * Finds the connection that is waiting for this transaction. Its oldest forwarded write must have
-   * the same cxid.
+   * Finds the connection that is waiting for this transaction. A connection matches only if its
+   * oldest forwarded write has the transaction's cxid.
    */
   askedBy(
     { attached, local }: Sessions,
@@ -154,8 +164,9 @@ export class SentToLeader {
       return undefined
     const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
-      // A transaction that this connection isn't waiting for means that the session has moved. The
-      // exception is an upgrade to a global session, for which no client waits.
+      // This connection didn't request the transaction, so its session has moved to another
+      // connection. The exception is a createSession that makes a local session global, because no
+      // client waits for that transaction.
       if (!isNew) this.#moved.add(connection)
       return undefined
     }
@@ -163,8 +174,9 @@ export class SentToLeader {
   }
 
   /**
-   * Whether the session was used through another connection. If so, this connection must close, or
-   * its unread requests would be executed after those of the new connection.
+   * Checks whether the session of `connection` has moved to another connection. If so, `connection`
+   * must be closed. If it stayed open, its unread requests would be executed after those of the
+   * newer connection.
    */
   isMoved(connection: Connection): boolean {
     return this.#moved.has(connection)
@@ -178,12 +190,18 @@ export class SentToLeader {
     return true
   }
 
-  /** The oldest sync that the leader has not answered; its connection may have ended. */
+  /**
+   * Removes and returns the oldest sync that is still waiting for the leader's answer. The sync's
+   * connection may already have closed.
+   */
   takeSync(): OpenSyncOf | undefined {
     return this.#syncs.shift()
   }
 
-  /** The oldest revalidation of the session that the leader has not answered. */
+  /**
+   * Removes and returns the session's oldest revalidation that is still waiting for the leader's
+   * answer.
+   */
   takeRevalidation(id: SessionId): Revalidation | undefined {
     const open = this.#revalidations.get(id)
     const oldest = open?.shift()
@@ -192,8 +210,8 @@ export class SentToLeader {
   }
 
   /**
-   * Records that the leader has confirmed the session. The connection did not request transactions
-   * up to `zxid`.
+   * Records that the leader has confirmed the session. The session's transactions up to `zxid` were
+   * not requested by `connection`.
    */
   revalidated(connection: Connection, zxid: Zxid): void {
     this.#since.set(connection, zxid)
@@ -201,8 +219,8 @@ export class SentToLeader {
 }
 
 /**
- * Returns the connection's oldest forwarded write. An unconfirmed sync, and reads after it, may
- * precede that write.
+ * Returns the connection's oldest forwarded write. It isn't always the first waiting request: a
+ * sync that the leader hasn't answered, and the reads behind that sync, may come before it.
  */
 export function oldestForwarded({ waiting }: Connection): ForwardedWrite | undefined {
   for (let i = 0; i < waiting.length; i++) {

@@ -18,8 +18,9 @@ import {
 } from './replies.ts'
 
 /**
- * Answers a read from the tree as it is applied now; `pipeline.reader` is past the header. `waited`
- * is the stage in which the read has waited since `receivedAtMs`.
+ * Answers a read request from the current state of the tree. `pipeline.reader` must be positioned
+ * after the request's header. `waited` is the pipeline stage in which the request has been waiting
+ * since `receivedAtMs`.
  */
 export function serveRead(
   pipeline: Pipeline,
@@ -37,7 +38,8 @@ export function serveRead(
   let replyBytes = REPLY_HEADER_BYTES
   const zxid = database.lastZxid
   if (!operation.hasBody) {
-    // Its events, if any, are sent first; the reply to a ping always has xid -2.
+    // Any watch events that the operation triggers are sent before the reply. The reply to a ping
+    // always has the xid -2.
     const err = run(operation, database, connection, reader, pipeline.scratch)
     sendHeader(pipeline, connection, type === OpCode.ping ? Xid.ping : xid, zxid, err)
   } else {
@@ -58,8 +60,9 @@ export function serveRead(
     if (streamedBytes > 0) output.flush()
     else output.flushIfLarge()
   }
-  // Read the real clock instead of the time of the current `Pipeline.turn`, which stands still. The
-  // latency must include the wait for other reads in the same `Pipeline.turn`.
+  // Read the real clock, because the pipeline's cached time doesn't advance while it handles one
+  // I/O event (`Pipeline.turn`). The latency must include the time spent on earlier reads in the
+  // same turn.
   const endedMs = clock.monotonicMs()
   const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)
@@ -70,7 +73,10 @@ export function serveRead(
   slowRequests.read(connection, type, [reader.bytes, pathAt, reader.end], waited, latencyMs, tookMs)
 }
 
-/** Whether Apache counts this read per namespace. The records of such reads begin with the path. */
+/**
+ * Whether Apache counts this type of read in its per-namespace metrics. The body of such a request
+ * begins with the path.
+ */
 function isOfNamespace(type: number): boolean {
   return (
     type === OpCode.getData ||
@@ -82,7 +88,7 @@ function isOfNamespace(type: number): boolean {
 
 /**
  * Returns the size of a reply's content as Apache counts it: the data or the names of children,
- * plus a Stat. The body starts at `bodyAt`, and is the last one in `out`.
+ * plus a Stat. The reply's body must start at `bodyAt` and extend to the end of `out`.
  */
 function contentBytes(out: Writer, bodyAt: number, type: number, streamedBytes: number): number {
   if (type === OpCode.exists) return STAT_BYTES

@@ -10,11 +10,14 @@ import type { DataTree } from '../tree/data-tree.ts'
 import type { Closer, Pipeline } from './pipeline.ts'
 import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
 
-/** The limit of deletions in flight. A session with fewer znodes ends in one transaction. */
+/**
+ * The maximum number of deletions in flight. A session with fewer ephemeral znodes than this is
+ * closed in one transaction.
+ */
 export const CLOSED_AT_ONCE_MAX = 5000
 /**
- * A deletion counts once, and once more for each time that this length fits into its path. That is
- * because each deletion keeps several copies of its path in memory.
+ * A deletion counts as one extra deletion for every this many bytes of its path, because each
+ * deletion keeps several copies of its path in memory.
  */
 const USUAL_PATH_BYTES = 256
 const POLL_MS = 1
@@ -27,8 +30,8 @@ interface Closing {
 }
 
 /**
- * Returns how many deletions the end of the session counts as. Counting stops once the result
- * exceeds `CLOSED_AT_ONCE_MAX`.
+ * Returns the number of the session's ephemeral znodes, where a znode with a long path counts
+ * several times. Counting stops once the result exceeds `CLOSED_AT_ONCE_MAX`.
  */
 function weightOf({ columns, ephemerals }: DataTree, session: SessionId): number {
   let weight = ephemerals.countOf(session)
@@ -45,7 +48,7 @@ export class SessionCloser implements Closer {
   readonly #queue = new Ring<Closing>()
   readonly #queued = new Set<SessionId>()
   #alarm: Alarm | undefined = undefined
-  /** Deletions in flight, and the zxid of the last of them. */
+  /** The number of deletions in flight, and the zxid of the last one. */
   #inFlight = 0
   #untilZxid: bigint = NO_ZXID
 
@@ -55,8 +58,8 @@ export class SessionCloser implements Closer {
   }
 
   close(id: SessionId, close: () => void): void {
-    // A second request to close a queued session is ignored. Its connection is closed anyway when
-    // the session ends.
+    // Ignore a second request to close a session that is already queued. The connection that sent
+    // that request is closed anyway when the session ends.
     if (this.#queued.has(id) || this.#closeAtOnce(id, close)) return
     this.#queued.add(id)
     const session = this.#pipeline.sessions.global.get(id)
@@ -66,8 +69,8 @@ export class SessionCloser implements Closer {
   }
 
   /**
-   * Stops when the role ends. If the log already records that a session is ending, the next leader
-   * finishes closing it. The other queued sessions are left to expire.
+   * Call this when the member's role ends. If the log already records that a session is ending, the
+   * next leader finishes closing that session. The other queued sessions are left to expire.
    */
   stop(): void {
     this.#alarm?.cancel()
@@ -79,8 +82,8 @@ export class SessionCloser implements Closer {
       for (let next = queue.peek(); next !== undefined; next = queue.peek()) {
         if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)
         else if (this.#inFlight > 0) return
-        // Delete some znodes of this large session, and move it to the back of the queue, so that
-        // it doesn't hold up the other sessions.
+        // Delete some znodes of this large session. Then move the session to the back of the queue,
+        // so that it doesn't hold up the other sessions.
         else queue.push(this.#deleteSome(queue.shift()!))
       }
     })
@@ -103,7 +106,7 @@ export class SessionCloser implements Closer {
     // gone.
     if (!closing.isRecorded) proposeEnding(this.#pipeline, closing.id)
     closing.isRecorded = true
-    // Use only half of the limit, so that small sessions can end meanwhile.
+    // Use only half of the limit, so that small sessions can be closed at the same time.
     const count = CLOSED_AT_ONCE_MAX / 2
     proposeEphemeralDeletion(this.#pipeline, closing.id, count)
     this.#proposed(count)

@@ -10,7 +10,10 @@ const STANDALONE_ID = 1
 
 /** The sessions that this member tracks, and their connections. */
 export class Sessions {
-  /** All global sessions on a leader or standalone member; the attached ones on a learner. */
+  /**
+   * The global sessions. A leader or standalone member tracks all of them, and a learner tracks
+   * those of its own clients.
+   */
   global: SessionTracker
   /** Sessions that no other member knows. */
   local: SessionTracker
@@ -27,7 +30,7 @@ export class Sessions {
     this.local = this.#newTracker()
   }
 
-  /** Forgets all sessions at the start of a role. */
+  /** Forgets all sessions. Called when this member starts a new role. */
   startOver(): void {
     this.global = this.#newTracker()
     this.local = this.#newTracker()

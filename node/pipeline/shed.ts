@@ -6,15 +6,16 @@ import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * Apache's Java client fails the requests in flight when its connection is closed, and also any
- * request made in the next 100 ms. So the member closes a connection shortly after a reply, when
- * the client is probably starting a pause, or when the client has been silent for a long time.
+ * These constants choose a moment at which a client is unlikely to send a request. When its
+ * connection is closed, Apache's Java client fails the requests in flight, and also any request
+ * made in the next 100 ms. So the member closes a connection shortly after a reply, when the client
+ * has probably just begun a pause. It also closes one whose client has been silent for a long time.
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500
 /**
- * How long to wait for an idle moment. A connection that is busy for all this time is normally left
- * open.
+ * How long to wait for a connection to become idle, so that it can be closed. A connection that
+ * stays busy for this long is left open, unless `ShedRequest.closesBusy` is set.
  */
 export const SHED_MAX_MS: number = 2 * DRAIN_PAUSE_WAIT_MS
 
@@ -26,7 +27,10 @@ export class Shedding {
   readonly #closesBusy: boolean
   #closedBusy = 0
 
-  /** Begins to shed. Returns undefined if the member is already shedding or draining. */
+  /**
+   * Begins to disconnect clients. Returns undefined if the member is already disconnecting some
+   * clients (shedding) or all of them (draining).
+   */
   static begin(pipeline: Pipeline, request: ShedRequest, nowMs: number): Shedding | undefined {
     return pipeline.onFlushed === undefined ? new Shedding(pipeline, request, nowMs) : undefined
   }
@@ -34,8 +38,9 @@ export class Shedding {
   private constructor(pipeline: Pipeline, request: ShedRequest, nowMs: number) {
     const { random } = pipeline.ports
     const isOwner = (connection: Connection): boolean => ownsEphemerals(pipeline, connection)
-    // This is checked again before each close, because a chosen session may take a lock in the
-    // meantime.
+    // This condition is checked when the connections are chosen, and again before each one is
+    // closed. A chosen session may create an ephemeral znode in between, for example to take a
+    // lock.
     const mayClose = (connection: Connection): boolean =>
       request.exemptsOwners !== true || !isOwner(connection)
     // Leave local sessions alone. No other member knows them, so their clients would lose them.
@@ -61,7 +66,10 @@ export class Shedding {
     return this.#closer.closedCount + this.#closedBusy
   }
 
-  /** Returns true when the shedding is over. Call it right after the sockets were read. */
+  /**
+   * Closes the chosen connections that are idle now. Returns true when all of them are closed or
+   * the time is up. Call this right after the sockets were read.
+   */
   poll(nowMs: number): boolean {
     this.#closer.closeIdle(nowMs, SHED_IDLE_MS, SHED_AFTER_REPLY_MS)
     for (const connection of this.#chosen) if (!connection.isOpen) this.#chosen.delete(connection)

@@ -1,7 +1,7 @@
 /**
- * Defines where a frame goes, and what each role does with writes, sessions and syncs. Read this
- * file first. Reads are the same in every role: they are answered from the tree as it is applied
- * here. Committed writes return through `commit.ts`.
+ * Defines which code handles a frame, and how each role handles writes, sessions and syncs. Start
+ * with this file to understand the pipeline. Reads are the same in every role: they are answered
+ * from this member's own tree. Once a write is committed, `commit.ts` handles it.
  */
 
 import { onBadLength } from './four-letter-words.ts'

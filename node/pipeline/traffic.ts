@@ -1,4 +1,7 @@
-/** Counts bytes read and written by top-level znode, and notifications by kind of event. */
+/**
+ * Counts the bytes that are read and written under each top-level znode. It also counts the
+ * notifications for each kind of event.
+ */
 import { KEY_LENGTH_MAX, type Metrics, OVERFLOW_KEY, type Summary } from '../../lib/base/metrics.ts'
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
@@ -20,7 +23,9 @@ interface Namespace {
   written: Summary | undefined
 }
 
-/** The most namespaces that are cached. Beyond that, the cache is cleared. */
+/**
+ * The maximum number of cached namespaces (top-level znodes). The cache is cleared when it is full.
+ */
 const REMEMBERED_MAX = 1000
 /**
  * The minimum time between log lines about a quota. A client that exceeds a quota does so with
@@ -34,7 +39,10 @@ export class Traffic {
   readonly #stats: ServerStats
   readonly #ports: { readonly clock: Clock; readonly log: Log }
   readonly #namespaces = new Map<number, Namespace>()
-  /** Shared by all namespaces whose name is too long to be cached. */
+  /**
+   * The one entry that stands in for all namespaces (top-level znodes) whose name is too long to be
+   * cached.
+   */
   readonly #longNamed = makeNamespace(OVERFLOW_KEY, new Uint8Array(0))
   #last: Namespace = this.#longNamed
   #quotaLoggedMs = Number.NEGATIVE_INFINITY
@@ -124,7 +132,9 @@ export class Traffic {
     this.#metrics.write_per_namespace.of(namespace).observe(path.length)
   }
 
-  /** Returns the namespace of a path, or undefined for the root. */
+  /**
+   * Returns the namespace of a path, which is its top-level znode. Returns undefined for the root.
+   */
   #namespaceOf(view: DataView, start: number, length: number): Namespace | undefined {
     const nameAt = start + 1
     const end = start + length
@@ -168,7 +178,10 @@ function makeNamespace(key: string, name: Uint8Array): Namespace {
   return { key, name: viewOf(name), nameLength: name.length, read: undefined, written: undefined }
 }
 
-/** Whether the path whose first name begins at `nameAt` lies in the namespace. */
+/**
+ * Checks whether a path lies in the namespace. `nameAt` is the offset of the path's first component
+ * in `view`.
+ */
 function isIn(
   { name, nameLength }: Namespace,
   view: DataView,

@@ -3,8 +3,8 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from '../tree/give-back.ts'
 
 /**
- * The time of a `Pipeline.turn`. The clock is read once, and everything in that turn counts as
- * happening at that time.
+ * The current time during one `Pipeline.turn`, which handles one I/O event. The clock is read once,
+ * and everything in that turn counts as happening at that time.
  */
 export class TurnTime {
   /** The monotonic time. */
@@ -38,8 +38,8 @@ export class TurnTime {
 }
 
 /**
- * One `Pipeline.turn` sends notifications and large replies to this many connections right away.
- * Any further connections wait in the `FairQueue`, but only if the member is busy.
+ * How many connections may get their notifications and large replies right away within one
+ * `Pipeline.turn`. If the member is busy, any further connections wait in the `FairQueue`.
  */
 export const SENT_AT_ONCE = 16
 /**
@@ -56,23 +56,23 @@ const REUSED_MAX_BYTES = 256 * 1024
 const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * The memory that this output has newly allocated. A large buffer counts in full, because it isn't
- * reused.
+ * Returns the memory to count for this output. Normally that is the number of bytes in use. A large
+ * buffer counts with its full capacity, because it isn't reused.
  */
 export function takenBytes({ bytes, length }: Writer): number {
   return bytes.length > REUSED_MAX_BYTES ? bytes.length : length
 }
 
 /**
- * The output of a `Pipeline.turn`. A connection borrows a buffer while it has something to send,
- * and is flushed when that turn ends.
+ * The output buffers for one `Pipeline.turn`, which handles one I/O event. A connection borrows a
+ * buffer while it has something to send. The buffer is flushed when the turn ends.
  */
 export class Outputs<Connection> {
   #toFlush: Connection[] = []
   readonly #free: Writer[] = []
   #freeBytes = 0
   #borrowers = 0
-  /** One spare buffer for each power of two. */
+  /** Spare buffers for `takePiece`, at most one for each power-of-two size class. */
   readonly #pieces: (Writer | undefined)[] = []
   readonly #bufferBytes: number
 
@@ -91,8 +91,8 @@ export class Outputs<Connection> {
   }
 
   /**
-   * Whether the current `Pipeline.turn` has made output for so many connections that further ones
-   * should wait.
+   * Whether more than `SENT_AT_ONCE` connections have output in the current `Pipeline.turn`. If so,
+   * further connections should wait.
    */
   get isCrowded(): boolean {
     return this.#toFlush.length > SENT_AT_ONCE
@@ -123,8 +123,8 @@ export class Outputs<Connection> {
    * costs more than filling it.
    */
   takePiece(length: number): Writer {
-    // Reuse only a buffer of about the same size. The budget counts only the bytes in use, so a
-    // waiting piece must not hold much more memory than that.
+    // Reuse only a buffer of about the requested size. The memory budget counts a buffer's content
+    // and not its capacity, so a much larger buffer would use memory that isn't counted.
     const sizeClass = Math.clz32(length)
     const piece = this.#pieces[sizeClass]
     if (piece === undefined || piece.bytes.length < length) return new Writer(length)
@@ -133,17 +133,22 @@ export class Outputs<Connection> {
     return piece
   }
 
-  /** Keeps a piece's buffer for reuse, once the socket has taken all its bytes. */
+  /**
+   * Keeps a buffer from `takePiece` for reuse. Call this after the socket has taken all its bytes.
+   */
   keepPiece(piece: Writer): void {
     this.#pieces[Math.clz32(piece.bytes.length)] = piece
   }
 
-  /** Records that a connection has passed its buffer on. */
+  /** Records that a connection has flushed its output, and no longer holds a borrowed buffer. */
   flushed(): void {
     this.#borrowers--
   }
 
-  /** Returns a writer for reuse. Call this only when its bytes are no longer needed. */
+  /**
+   * Takes a writer back, so that it can be reused. Call this only when its bytes are no longer
+   * needed.
+   */
   giveBack(writer: Writer): void {
     const sizeBytes = writer.bytes.length
     if (sizeBytes > REUSED_MAX_BYTES) return giveBack(writer.bytes)

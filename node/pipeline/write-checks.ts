@@ -35,7 +35,10 @@ export interface Requester {
   readonly ids: readonly Id[]
   /** True if the member itself makes the request, so that no session is checked. */
   readonly isInternal: boolean
-  /** The link through which the request came (sessions/tracker.ts). */
+  /**
+   * The link of the learner that forwarded the request, or LOCAL_OWNER for a client of this member
+   * (sessions/tracker.ts).
+   */
   readonly owner: number
 }
 
@@ -45,7 +48,7 @@ interface WriteLimits {
   readonly sessions: { ephemeralRefusal(checks: WriteChecks, session: SessionId): ErrorCode }
 }
 
-/** What the checks of writes share: the state that they see and the rules that they apply. */
+/** Holds the state and the rules that all write operations use to check their requests. */
 export class WriteChecks {
   readonly changes: PendingChanges
   readonly growth: TreeGrowth
@@ -54,7 +57,10 @@ export class WriteChecks {
   readonly acls: AclFixer
   readonly tracker: SessionTracker
   readonly config: Config
-  /** A reader for records whose bytes aren't reused. */
+  /**
+   * The reader for the records of write requests. The bytes that it reads are never overwritten, so
+   * it can return views of them instead of copies.
+   */
   readonly reader: Reader
   /**
    * The error for an unknown session. A standalone server says that it is unknown, and an ensemble
@@ -91,9 +97,11 @@ export class WriteChecks {
   }
 
   /**
-   * Checks that the session may still make requests, and returns `ok` or the error. Set
-   * `mustBeGlobal` if the session will own an ephemeral znode. Such a session can't be a learner's
-   * local session, so if this member doesn't know it, it must have ended.
+   * Checks that the session may still make requests, and returns `ok` or the error.
+   *
+   * An unknown session may be accepted, because it could be a learner's local session. Set
+   * `mustBeGlobal` to refuse it, if the session will own an ephemeral znode. Local sessions can't
+   * own one, so the unknown session must have ended.
    */
   checkSession(requester: Requester, mustBeGlobal: boolean = false): ErrorCode {
     if (requester.isInternal) return ErrorCode.ok
@@ -107,8 +115,8 @@ export class WriteChecks {
   }
 
   /**
-   * Returns the error for a session that isn't known here. The result is `ok` if it may be a local
-   * session of the learner that forwarded the request.
+   * Returns the error for a session that this member doesn't know. The result is `ok` if the
+   * session may be a local session of the learner that forwarded the request.
    */
   #notFound({ sessionId, owner }: Requester): ErrorCode {
     const { quorum, sessions } = this.config
@@ -127,7 +135,10 @@ export class WriteChecks {
     return this.#limits.sessions.ephemeralRefusal(this, sessionId)
   }
 
-  /** Checks the quota against the committed usage. Only hard limits refuse a write. */
+  /**
+   * Checks whether a write would exceed a quota, counting only the usage that is already committed.
+   * Only a hard limit causes the write to be refused.
+   */
   checkQuota(path: string, countDifference: number, bytesDifference: number): ErrorCode {
     const { quotas } = this.tree
     const subject = quotas.subjectOf(path)

@@ -10,7 +10,10 @@ interface Start {
   readonly isQuorum: (has: (id: PeerId) => boolean) => boolean
   /** The length of this leader's leases. */
   readonly leaseMs: number
-  /** The length of the leases that version 0.2 grants. */
+  /**
+   * The longest time that a lease from an earlier leader is assumed to last. zkcluster 0.2 grants
+   * leases of this length.
+   */
   readonly longestMs: number
 }
 
@@ -28,9 +31,9 @@ interface Statement {
 }
 
 /**
- * The earlier leases that may still be valid. They end when all `holders` have joined this leader,
- * or at `holdersEndMs` at the latest. In either case the leader must also wait until `othersEndMs`,
- * for leases whose holders it doesn't know.
+ * The leases from earlier leaders that may still be valid. `holders` are the members that may have
+ * one. Their leases are over when all of them have joined this leader, or at `holdersEndMs` at the
+ * latest. Members that this leader doesn't know may have leases until `othersEndMs`.
  */
 interface Outstanding {
   readonly holders: readonly PeerId[]
@@ -39,16 +42,18 @@ interface Outstanding {
 }
 
 /**
- * Tells a new leader when the leases of earlier leaders have ended. A member gives up its old lease
- * before it joins, so the leader can stop waiting once all members that may hold a lease have
- * joined. It estimates the end in three ways, and uses the earliest result:
+ * Tells a new leader when the leases that earlier leaders granted have ended. A lease is a member's
+ * time-limited permission to answer its clients. A member gives up its old lease before it joins
+ * the new leader. So the leader can stop waiting when all members that may hold a lease have
+ * joined. This class estimates the end in three ways, and uses the earliest result:
  *
- * 1. The previous leader has joined, and names the members that hold its leases. That is the case
- *    after every hand-over.
- * 2. Otherwise, every member of the configuration counts as a holder. The members that join report
- *    how long observers without a `server.N` entry may still hold leases.
- * 3. No earlier leader had a quorum after this one began, so all earlier leases have ended when the
- *    length of one lease has passed since then.
+ * 1. If the previous leader has joined, it names the members that hold its leases. Wait for those
+ *    members. This applies whenever a leader has handed over its leadership.
+ * 2. Assume that every member of the configuration holds a lease, and wait for all of them.
+ *    Observers without a `server.N` entry may hold leases too, and the members that join report for
+ *    how long.
+ * 3. Wait for one lease length after the new leader began. No earlier leader has had a quorum since
+ *    that moment, so no lease can last longer.
  */
 export class EarlierLeases {
   readonly #start: Start
@@ -69,8 +74,8 @@ export class EarlierLeases {
   }
 
   /**
-   * Stops waiting for earlier leases to end. Called when the leader has inherited no session from
-   * earlier epochs, so that those leases can't matter.
+   * Stops waiting for earlier leases to end. It is called when the leader has inherited no sessions
+   * from earlier epochs, in which case those leases don't matter.
    */
   dismiss(): void {
     this.#endMs = NEVER
@@ -89,8 +94,8 @@ export class EarlierLeases {
       unlistedEndMs: endOf(notes['unlisted-lease']),
       informed: epoch === undefined ? undefined : { epoch, endMs: endOf(notes['known-lease']) },
     })
-    // Trust the list of holders only if the member led the previous epoch. If there was an epoch in
-    // between, its leader may have granted other leases.
+    // Trust the member's list of lease holders only if the member led the immediately preceding
+    // epoch. If there was an epoch in between, its leader may have granted other leases.
     if (notes['led-epoch'] === this.#start.epoch - 1) {
       this.#named = {
         holders: notes.holder ?? [],
@@ -99,8 +104,8 @@ export class EarlierLeases {
       }
     }
     const namedEndMs = this.#named === undefined ? FOR_EVER : this.#endOf(this.#named)
-    // Never move the end to before now. The joining member, which may be this leader itself, may
-    // have been serving clients under its old lease until this moment.
+    // Never set the end of the earlier leases to a time in the past. The joining member, which may
+    // be this leader itself, may have served clients under its old lease until this moment.
     this.#endMs = Math.max(nowMs, Math.min(this.#endMs, namedEndMs, this.#endByStatements()))
   }
 
@@ -108,9 +113,9 @@ export class EarlierLeases {
     const { epoch, isQuorum, leaseMs, nowMs } = this.#start
     const all = [...this.#statements.values()]
     const known = all.flatMap(({ informed }) => informed ?? [])
-    // A member is informed if its last leader told it about leases. If the uninformed voters are
-    // too few for a quorum, every earlier quorum included an informed voter. In that case, ignore
-    // the uninformed members, which can only guess.
+    // A member is called informed if its last leader told it about leases. The reports of
+    // uninformed members are only guesses. Ignore those reports if the uninformed voters can't form
+    // a quorum by themselves, because every earlier quorum then included an informed voter.
     const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
     const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
     const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))

@@ -9,15 +9,15 @@ import type { Session } from './tracker.ts'
 interface LeaderLeasesOptions {
   readonly tickMs: number
   readonly hasObserverMasters: boolean
-  /** The learners by their links. */
+  /** The lease of each learner, keyed by the id of the learner's link to the leader. */
   readonly learners: ReadonlyMap<number, LearnerLease>
   /** Returns all global sessions. After the leader's role has ended, it returns none. */
   readonly sessions: () => Iterable<Session>
 }
 
 /**
- * Tells an established leader whether another member may still be serving a session that the leader
- * hasn't heard from.
+ * Tracks the leases of the other members for an established leader. The leases show whether another
+ * member may still be serving a session, even though the leader hasn't heard from that session.
  */
 export class LeaderLeases {
   readonly epoch: number
@@ -44,8 +44,8 @@ export class LeaderLeases {
   }
 
   /**
-   * Handles what an observer master reports about observers that have joined it or were lost. Call
-   * this before the same report is passed to `learner`.
+   * Handles a report in which an observer master lists the observers that it has gained or lost.
+   * Call this before `learner.pingAnswered` is called for the same report.
    */
   onObservers(link: number, learner: LearnerLease, notes: PingNotes, nowMs: number): void {
     for (const id of notes.joined ?? []) {
@@ -53,16 +53,18 @@ export class LeaderLeases {
       this.earlier.joined(id, notes, nowMs)
     }
     const lostMs = notes['lost-lease']
-    // Keep the master's sessions from expiring until the lost observers' lease ends. The sessions
-    // of those observers were still included in the master's previous report.
+    // The observer master has lost some observers, which may still be serving clients. To the
+    // leader, the sessions of those clients look like the master's own, because the master has
+    // reported them until now. So keep the master's sessions from expiring until the lease of the
+    // lost observers ends.
     if (lostMs !== undefined) {
       this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
     }
   }
 
   /**
-   * Records that a learner has joined or answered a ping. `observers` lists all observers that it
-   * serves.
+   * Records that a learner has joined or answered a ping. If the learner is an observer master,
+   * `observers` lists all observers that are connected to it.
    */
   onPresent(learner: LearnerLease, observers: readonly PeerId[], nowMs: number): void {
     if (learner.member !== undefined) this.lost.present(learner.member, learner.followedAtMs, nowMs)
@@ -74,8 +76,8 @@ export class LeaderLeases {
   }
 
   /**
-   * Records that a learner's link has ended. `isLost` says that the learner didn't hand its lease
-   * back.
+   * Records that a learner's link has ended. `isLost` is true if the learner didn't give up its
+   * lease first.
    */
   onGone(link: number, learner: LearnerLease, isLost: boolean, nowMs: number): void {
     if (isLost) {
@@ -87,8 +89,8 @@ export class LeaderLeases {
   }
 
   /**
-   * Returns the ids of the learner and of the observers that it serves. Returns undefined if the
-   * learner may be serving observers without reporting them.
+   * Returns the ids of the learner and of the observers that are connected to it. Returns undefined
+   * if the learner may have observers that it doesn't report to the leader.
    */
   holders({ member, observers, sendsNotices }: LearnerLease): readonly PeerId[] | undefined {
     if (member === undefined) return []
@@ -96,8 +98,9 @@ export class LeaderLeases {
   }
 
   /**
-   * Keeps the sessions of this link from expiring during `lease`. The lease's holders may still be
-   * serving those sessions, but can no longer report that to the leader.
+   * Keeps the sessions that were reported over `link` from expiring while `lease` lasts. The
+   * members that hold the lease may still be serving those sessions, but can no longer tell the
+   * leader so.
    */
   #keepSessions(link: number, { reportedToMs }: LearnerLease, lease: LostLease): void {
     for (const session of this.#options.sessions()) {

@@ -9,7 +9,7 @@ import { NEVER } from './lease-times.ts'
  * are on the monotonic clock of that leader or observer master.
  */
 export class LearnerLease {
-  /** The notes with which the learner introduced itself. */
+  /** The values that the learner sent when it connected, such as the reading of its clock. */
   readonly introduction: PingNotes
   /**
    * If the learner is an observer master, the observers that it serves. They get their leases from
@@ -29,13 +29,16 @@ export class LearnerLease {
   #grantedToMs = NEVER
   #heardAtMs = NEVER
   /**
-   * How far the learner's clock is ahead of ours, at least. It is undefined if the learner doesn't
-   * use leases.
+   * A lower bound for how far the learner's clock is ahead of ours. It is undefined if the learner
+   * doesn't use leases.
    */
   #offsetMs: number | undefined
   readonly #leaseMs: number
 
-  /** `leaseMs` is how long the learner may serve the owners of ephemeral znodes without a ping. */
+  /**
+   * `leaseMs` is the length of a lease. While its lease lasts, the learner may serve sessions that
+   * own ephemeral znodes. Pings renew the lease.
+   */
   constructor(leaseMs: number, introduction: PingNotes, nowMs: number) {
     const { clock } = introduction
     this.introduction = introduction
@@ -48,7 +51,10 @@ export class LearnerLease {
     return this.#offsetMs !== undefined
   }
 
-  /** Whether the learner hands its lease back and names its observers. Version 0.2 does neither. */
+  /**
+   * Whether the learner can send a ping without being pinged first. It sends such pings to give up
+   * its lease or to report its observers. Learners that run zkcluster 0.2 don't send them.
+   */
   get sendsNotices(): boolean {
     return this.introduction.notices !== undefined
   }
@@ -59,25 +65,26 @@ export class LearnerLease {
   }
 
   /**
-   * The latest time at which the learner is known to have been following this epoch. It hadn't
-   * accepted a later epoch by then.
+   * The latest time at which the learner is known to have been following the leader of the current
+   * epoch. So the learner had accepted no later epoch by that time.
    */
   get followedAtMs(): number {
     return this.#followedAtMs
   }
 
   /**
-   * If the learner is an observer master, the last time at which all its observers are known to
-   * have been following it. Each observer in its last report has answered a packet that was sent at
-   * this time or later.
+   * If the learner is an observer master, this is the latest time at which all its observers are
+   * known to have been following it. Every observer that the master last reported has answered a
+   * packet that was sent at this time or later.
    */
   get observedAtMs(): number {
     return this.#observedAtMs
   }
 
   /**
-   * The time up to which the learner's reports of session activity are complete. They cover every
-   * session that it or its observers heard from before this time.
+   * The time up to which the learner has reported all session activity. If a client contacted the
+   * learner or one of its observers before this time, the learner has reported that client's
+   * session.
    */
   get reportedToMs(): number {
     return this.#reportedToMs
@@ -114,9 +121,8 @@ export class LearnerLease {
   }
 
   /**
-   * Records the answer to a ping. If the learner is an observer master, its answer also covers the
-   * sessions on its observers, but that information is older. `lagMs` says by how much, for the
-   * observer that is furthest behind.
+   * Records the answer to a ping. An observer master's answer also passes on the session activity
+   * that its observers reported earlier. `lagMs` is the age of the oldest of those reports.
    */
   pingAnswered(clockMs: number | undefined, lagMs: number, nowMs: number): void {
     const sentAtMs = this.#pings.shift()
@@ -129,9 +135,9 @@ export class LearnerLease {
   }
 
   /**
-   * Grants a lease, and returns its end. The end is a time on the learner's clock, not a duration,
-   * so that a delayed packet can't extend the lease. The lease never outlasts `ownEndMs`, the end
-   * of the grantor's own lease.
+   * Grants a lease to the learner, and returns the time at which the lease ends, on the learner's
+   * clock. A duration wouldn't do, because a delayed packet would then extend the lease. The lease
+   * never lasts beyond `ownEndMs`, which is when this member's own lease ends.
    */
   grant(ownEndMs: number): number | undefined {
     if (this.#offsetMs === undefined) return undefined

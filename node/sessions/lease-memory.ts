@@ -9,31 +9,33 @@ interface Led {
 }
 
 /**
- * What a member remembers about leases from one role to the next. The member reports this to each
- * new leader, which works out when the earlier leases end (`EarlierLeases`). None of it is stored
- * on disk.
+ * Remembers what a member knows about leases, across changes of its role. A lease is a member's
+ * time-limited permission to answer its clients. The member reports what it knows to each new
+ * leader, so that the leader can work out when the old leases end (`EarlierLeases`). Nothing is
+ * stored on disk.
  */
 export class LeaseMemory {
   /**
-   * The time by which the leases of members without a `server.N` entry will have ended. The next
-   * leader must be told, because its configuration doesn't list those members.
+   * The time by which two kinds of leases will have ended: those that earlier leaders granted, and
+   * those of members without a `server.N` entry. This member reports the time to the next leader,
+   * which can't find members of the second kind in its configuration.
    */
   #othersEndMs: number
   /**
-   * The time by which the leases of members without a `server.N` entry will have ended. It is based
-   * only on what this member has seen itself. Its leader may not know of those leases yet.
+   * The time by which the leases of members without a `server.N` entry will have ended, according
+   * to this member's own observations. The leader may not know about those leases yet.
    */
   #unlistedEndMs = NEVER
   /**
-   * The epoch and lease length of this member's last leader. Undefined if that leader said nothing
-   * about its leases.
+   * The epoch of this member's last leader, and the length of that leader's leases. It is undefined
+   * if the leader sent no information about its leases.
    */
   #informed: { readonly epoch: number; readonly leaseMs: number } | undefined = undefined
   #led: Led | undefined = undefined
 
   /**
    * This member may have granted leases before it restarted. `othersEndMs` is the time by which
-   * those will have ended.
+   * those leases will have ended.
    */
   constructor(othersEndMs: number) {
     this.#othersEndMs = othersEndMs
@@ -43,14 +45,18 @@ export class LeaseMemory {
     return this.#unlistedEndMs
   }
 
-  /** Records that a member without a `server.N` entry may hold a lease until `endMs`. */
+  /**
+   * Records that a member without a `server.N` entry may hold a lease (permission to answer its
+   * clients) until `endMs`.
+   */
   unlistedUntil(endMs: number): void {
     this.#unlistedEndMs = Math.max(this.#unlistedEndMs, endMs)
   }
 
   /**
-   * Stores what the leader has said about leases. This replaces what earlier leaders said, because
-   * an established leader also accounts for the leases that its predecessors granted.
+   * Stores the current leader's information about leases. The information from earlier leaders can
+   * be dropped, because an established leader also accounts for the leases that its predecessors
+   * granted.
    */
   inform(epoch: number, leaseMs: number, othersEndMs: number): void {
     this.#informed = { epoch, leaseMs }
@@ -58,14 +64,14 @@ export class LeaseMemory {
   }
 
   /**
-   * Records that this member joins a leader. `leaseMs` is that leader's longest lease, if it
-   * reports one.
+   * Records that this member is joining a leader. `leaseMs` is the length of the longest lease that
+   * this leader grants, or undefined if the leader doesn't report it.
    */
   follow(leaseMs: number | undefined): void {
     if (leaseMs !== this.#informed?.leaseMs) this.#informed = undefined
   }
 
-  /** Records the outstanding leases when this member's leadership ends. */
+  /** Records which leases are still running when this member stops being the leader. */
   led(led: Led): void {
     this.#led = led
   }

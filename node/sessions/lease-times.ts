@@ -1,7 +1,7 @@
 /**
  * The durations of the session lease (docs/internals/sessions.md). A member must stop answering a
- * client before the leader expires that client's session. Both use these functions, so that they
- * agree on the timing.
+ * client before the leader expires that client's session. The member and the leader both use these
+ * functions, so that they agree on the timing.
  */
 
 /** A time before all others. */
@@ -23,42 +23,44 @@ export function expiryMarginMs(tickMs: number): number {
 }
 
 /**
- * Returns how long after a client's last request a member may still send to that client. An idle
- * client pings after a third of its timeout. A part of the expiry margin is added, to allow for a
- * ping that is a little late.
+ * Returns how long a member may keep sending to a client after that client's last request. This is
+ * a third of the session timeout, because an idle client pings after that time. A fifth of
+ * `expiryMarginMs` is added, in case the ping is a little late.
  */
 export function sendWindowMs(timeoutMs: number, tickMs: number): number {
   return timeoutMs / 3 + expiryMarginMs(tickMs) / 5
 }
 
 /**
- * The leader expires a session only if reports show that its client was silent for this long. So
- * after a shorter silence, a learner knows that the session is alive, and doesn't need to ask the
- * leader.
+ * Returns how long a client must have been silent before the leader may expire its session. The
+ * leader learns of the silence from its learners' reports. So a learner that has heard from a
+ * client more recently knows that the session is alive, and needn't ask the leader.
  */
 export function provenSilenceMs(timeoutMs: number): number {
   return timeoutMs / 2
 }
 
 /**
- * Returns how long a client has to notice that its member is cut off and to move to another one,
- * after that member's lease has ended.
+ * Returns how much time a client has to move to another member after the lease of its current
+ * member has ended. This includes the time that the client takes to notice that its member is cut
+ * off.
  */
 export function moveTimeMs(timeoutMs: number, tickMs: number): number {
   return readTimeoutMs(timeoutMs) + tickMs
 }
 
 /**
- * How many ticks the renewal of a lease can take. Pings are sent every half tick, and it takes
- * three pings in a row for a renewal to reach an observer through an observer master.
+ * The longest time that renewing a lease can take, in ticks. The slowest case is an observer that
+ * is connected through an observer master. Its renewal takes three consecutive pings, and pings are
+ * sent every half tick.
  */
 export const RENEWAL_TICKS = 1.5
 
 /**
- * Returns how long a member may serve clients, counted from the last ping that a quorum has
- * answered. A learner hears that the ping was answered only with the next ping, half a tick later.
- * The result includes that half tick, so a learner keeps serving for syncLimit after the last ping
- * that it received, just like an Apache learner.
+ * Returns how long a member may serve clients after the leader sent the last ping that a quorum has
+ * answered. The result is syncLimit (at least three ticks) plus half a tick. The half tick is added
+ * because a learner hears of the quorum's answer only with the next ping. So a learner keeps
+ * serving for syncLimit after the last ping that it received, just as in Apache.
  */
 export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
@@ -79,17 +81,17 @@ export function leaseMs(syncLimitTicks: number, tickMs: number): number {
 }
 
 /**
- * Returns how long a session with ephemeral znodes may stay on a member whose lease has ended,
- * waiting for the lease to be renewed. The rest of `moveTimeMs` is left for reaching another
- * member.
+ * Returns how long a member waits for its ended lease to be renewed before it disconnects the
+ * sessions that own ephemeral znodes. Their clients then have the rest of `moveTimeMs` to reach
+ * another member.
  */
 export function renewalWaitMs(timeoutMs: number): number {
   return timeoutMs / 2
 }
 
 /**
- * Rounds a duration for a ping note, which holds only unsigned whole numbers. It rounds up, because
- * assuming a longer lease is safe.
+ * Rounds a duration to a non-negative whole number, so that it can be sent with a ping
+ * (lib/wire/records/ping-notes.ts). It rounds up, because assuming a longer lease is safe.
  */
 export function wholeMs(durationMs: number): number {
   return Math.max(0, Math.ceil(durationMs))

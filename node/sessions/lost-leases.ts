@@ -1,18 +1,26 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 
 /**
- * A lease that is held by learners whose link to the leader has closed. Those learners may be cut
- * off from the leader, but still serving clients.
+ * A lease that is held by learners whose link to the leader has closed. Until the lease ends, those
+ * learners may still be serving clients, although they can't reach the leader.
  */
 export interface LostLease {
   readonly lostAtMs: number
-  /** The members that have not come back yet. Undefined if the leader doesn't know them all. */
+  /**
+   * The members that hold this lease and haven't rejoined yet. It is undefined if the leader
+   * doesn't know which members hold the lease.
+   */
   readonly holders: Set<PeerId> | undefined
-  /** When the lease ends. It is moved earlier if the last holder rejoins before then. */
+  /**
+   * When the lease ends. The lease is cut short as soon as all members in `holders` have rejoined.
+   */
   endMs: number
 }
 
-/** The leases that a leader has to wait for, until they end or their holders rejoin. */
+/**
+ * The leases of disconnected learners. The leader must wait until each lease ends, or until all
+ * learners that hold it have rejoined.
+ */
 export class LostLeases {
   #leases: LostLease[] = []
 
@@ -23,10 +31,10 @@ export class LostLeases {
   }
 
   /**
-   * Records that the member has answered a packet that was sent at `sinceMs`, on a link that still
-   * exists. A member gives up its lease before it opens another link, so it no longer holds the
-   * leases that were lost before `sinceMs`. An answer to an older packet proves nothing, because it
-   * may belong to a link that the member used before the lost one.
+   * Records that `member` is connected: it has answered a packet that was sent at `sinceMs`, and
+   * its link is still open. A member gives up its lease before it opens a new link. So `member` is
+   * removed from each lease that was lost before `sinceMs`. It isn't removed from a lease that was
+   * lost later, because the answer may have come over a link that is older than that lease's link.
    */
   present(member: PeerId, sinceMs: number, nowMs: number): void {
     for (const lease of this.#leases) {

@@ -3,7 +3,10 @@ import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import type { LearnerLease } from './learner-lease.ts'
 import { NEVER, wholeMs } from './lease-times.ts'
 
-/** What an observer master tells its leader about the leases of its observers. */
+/**
+ * Tracks the leases of an observer master's observers, so that the observer master can report them
+ * to its leader.
+ */
 export class ObserverLeases {
   readonly #present = new Map<LearnerLease, PeerId>()
   /** The changes since the last report. */
@@ -11,7 +14,7 @@ export class ObserverLeases {
   readonly #lost: PeerId[] = []
   #lostEndMs = NEVER
 
-  /** Adds an observer. Returns true if it is new, or had been reported as lost. */
+  /** Adds an observer. Returns true if the observer is new, or was considered lost until now. */
   add(observer: LearnerLease, id: PeerId): boolean {
     if (this.#present.has(observer)) return false
     this.#present.set(observer, id)
@@ -19,7 +22,7 @@ export class ObserverLeases {
     return true
   }
 
-  /** Removes an observer that has handed its lease back. */
+  /** Removes an observer that has returned its lease and so no longer serves clients. */
   remove(observer: LearnerLease): void {
     this.#present.delete(observer)
   }
@@ -39,8 +42,8 @@ export class ObserverLeases {
   takeReport(nowMs: number): PingNotes {
     let lagMs = 0
     for (const observer of this.#present.keys()) {
-      // Treat an observer as lost when its lease ends. Don't wait for its link to close, which
-      // takes syncLimit and may be far longer.
+      // Treat an observer as lost as soon as its lease ends. Waiting for its link to close would
+      // take syncLimit, which may be far longer than the lease.
       if (observer.sendsNotices && observer.endMs <= nowMs) this.lose(observer)
       else lagMs = Math.max(lagMs, nowMs - observer.followedAtMs)
     }

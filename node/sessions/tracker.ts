@@ -12,20 +12,23 @@ const NO_LEASES: readonly LostLease[] = []
 export class Session {
   readonly id: SessionId
   timeoutMs: number
-  /** True while its closeSession is in flight. No other request of the session is accepted then. */
+  /**
+   * True while the session's closeSession is in flight. During that time, no other request of the
+   * session is accepted.
+   */
   isClosing = false
   /** True once no tracker holds the session any more. */
   isGone = false
   /**
-   * The link through which the session's requests arrive. It is LOCAL_OWNER for a client of this
-   * member, and 0 if unknown.
+   * The link to the learner through which the session's requests arrive. It is LOCAL_OWNER for a
+   * client of this member, and UNKNOWN_OWNER if the link isn't known.
    */
   owner: number = UNKNOWN_OWNER
   /** True if only this member knows the session (client.md "Local sessions"). */
   isLocal = false
   /**
-   * True once the client has asked to close this local session. The close request is waiting for
-   * its turn, and no write of the session may follow it.
+   * True once the client has asked to close this local session. The close request may still be
+   * queued behind earlier requests, but later writes of the session are already refused.
    */
   isCloseAsked = false
   /** Writes of a local session that this member has forwarded and that are not committed yet. */
@@ -41,8 +44,8 @@ export class Session {
   heardAtMs = 0
   /**
    * On the leader, the links of all learners that may be serving this session's client. `owner`
-   * alone is not enough, because a delayed packet can set it to a member that the client has
-   * already left.
+   * alone isn't enough, because a delayed packet can make `owner` point to a member that the client
+   * has already left.
    */
   links: readonly number[] = NO_LINKS
   /** On the leader, the leases of disconnected learners that may still be serving this session. */
@@ -65,8 +68,8 @@ export class Session {
 }
 
 /**
- * The timeout that is stored for a session that is being closed. Apache expires a session with this
- * timeout at its next tick.
+ * The timeout value that marks a session as being closed in the session table. Apache expires a
+ * session with this timeout at its next tick.
  */
 export const ENDING_TIMEOUT_MS = 0
 
@@ -80,15 +83,15 @@ interface Bucket {
 }
 
 /**
- * Tracks which sessions are alive (client.md "Session expiry"). The caller passes the monotonic
- * time. Sessions are in buckets of one tick, so a session expires up to one tick after its
- * time-out.
+ * Tracks which sessions are alive (client.md "Session expiry"). The caller passes in the monotonic
+ * time. Sessions are grouped by expiry time into buckets that are one tick wide. So a session
+ * expires up to one tick after its timeout.
  */
 export class SessionTracker {
   readonly #tickMs: number
   readonly #sessions = new Map<SessionId, Session>()
   readonly #buckets = new Map<number, Set<Session>>()
-  /** The time of the next bucket. All earlier buckets are due. */
+  /** The expiry time of the next bucket of sessions. All earlier buckets are already due. */
   #nextBucketMs: number
 
   constructor(tickMs: number, nowMs: number) {
@@ -109,7 +112,10 @@ export class SessionTracker {
     return this.#sessions.values()
   }
 
-  /** Starts tracking a session. If it is already known, it is touched with the new timeout. */
+  /**
+   * Starts tracking a session. If the session is already tracked, its timeout is set to `timeoutMs`
+   * and restarted.
+   */
   add(id: SessionId, timeoutMs: number, nowMs: number): Session {
     let session = this.#sessions.get(id)
     if (session === undefined) {
@@ -170,18 +176,18 @@ export class SessionTracker {
     return expired
   }
 
-  /** The sessions of all buckets up to this time, oldest first. */
+  /** Returns the sessions that are due to expire by `timeMs`, earliest first. */
   dueBy(timeMs: number): Session[] {
     const due = [...this.#buckets].filter(([bucketMs]) => bucketMs <= timeMs)
     return due.sort(([a], [b]) => a - b).flatMap(([, sessions]) => [...sessions])
   }
 
-  /** Milliseconds until the next bucket is due. */
+  /** Returns the milliseconds until the next bucket of sessions is due to expire. */
   untilNextMs(nowMs: number): number {
     return Math.max(1, this.#nextBucketMs - nowMs)
   }
 
-  /** The expiry buckets in order of time, for `dump`. */
+  /** Returns the sessions grouped by expiry time, earliest first, for the `dump` command. */
   buckets(): Bucket[] {
     return [...this.#buckets.entries()]
       .map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions: [...sessions] }))

@@ -1,7 +1,4 @@
-/**
- * Removes transactions from the log that the leader's history does not contain (disk.md
- * "Truncation").
- */
+/** Removes logged transactions that aren't part of the leader's history (disk.md "Truncation"). */
 import { type Zxid, zxid } from '../../lib/wire/ids.ts'
 import type { Database } from '../tree/database.ts'
 import { listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'

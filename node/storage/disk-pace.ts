@@ -1,6 +1,6 @@
 /**
- * How many writes in a row must finish without an unusually slow one (an outlier) before the event
- * loop may block on a write.
+ * The event loop may block on a write only after at least this many consecutive writes without an
+ * outlier. An outlier is an unusually slow write.
  */
 const LEAST_RUN = 32
 /**
@@ -10,29 +10,31 @@ const LEAST_RUN = 32
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
-/** An outlier is a write that takes this many times as long as a quick one. */
+/**
+ * A write counts as unusually slow (an outlier) if it takes at least `quickMs` times this factor.
+ */
 const OUTLIER_FACTOR = 10
 /**
- * The disk counts as quick while its average write takes less than this multiple of `quickMs`. With
- * such disks, sending a proposal to more members than a quorum needs doesn't make the commit any
- * faster.
+ * `isQuick` is true while the average write takes less than `quickMs` times this factor. With disks
+ * that fast, a commit gets no faster if the proposal is sent to more members than a quorum needs.
  */
 const EVEN_FACTOR = 4
 /** Weight of the newest write in the average. */
 const WEIGHT: number = 1 / 16
 
 /**
- * Decides whether a log write may block the event loop. On a very quick disk, that costs less than
- * handing the write to another thread and being woken up again. A round trip to the thread pool
- * takes 30 us of CPU and 70 us of latency, while a sync on a good disk takes 60 to 150 us. If a
- * blocking write turns out to be unusually slow, the number of quick writes that must be seen
- * before blocking again is doubled.
+ * Decides whether a log write may block the event loop. On a very fast disk, blocking costs less
+ * than handing the write to another thread and being woken up again. A round trip to the thread
+ * pool takes 30 us of CPU and 70 us of latency, while a sync on a good disk takes 60 to 150 us.
+ *
+ * Blocking is allowed only after a series of fast writes. If a blocking write turns out to be
+ * unusually slow, the required length of that series doubles.
  */
 export class DiskPace {
   readonly #quickMs: number
   #averageMs: number
   #needed = LEAST_RUN
-  /** Writes since the last outlier. */
+  /** The number of writes since the last unusually slow one. */
   #run = 0
   /** How many writes in a row have contained only one entry. */
   #loneRun = 0
@@ -47,8 +49,8 @@ export class DiskPace {
   }
 
   /**
-   * Whether the disk is so quick that logging on more members than necessary would hardly speed up
-   * a commit.
+   * Whether the disk is so quick that a commit would hardly get faster if more members than a
+   * quorum logged the proposal.
    */
   get isQuick(): boolean {
     return this.#averageMs < this.#quickMs * EVEN_FACTOR

@@ -1,18 +1,17 @@
 /**
- * The small files in which a member records where its data comes from and how far it reaches. They
- * are stored next to the epoch files. Apache ignores these files, and never writes them.
+ * The small files in which a member records where its data comes from and how recent that data is.
+ * They are stored next to the epoch files. Apache ignores these files, and never writes them.
  *
  * - ensembleId: the ensemble that the data belongs to. It is written once, and is durable before
  *   anything relies on it.
- * - lastCommitted: a transaction that was committed and is in the log. It is updated about once a
- *   second, so it lags behind the real last commit. A power loss may lose the newest value, but the
- *   first value of each epoch is synced. If the log ends before this transaction, the log has lost
- *   data.
- * - lineage: the leader terms that the history consists of, and the newest recovery from a lost
- *   quorum. A term is written after the first commit of its epoch, and nothing waits for that
- *   write.
- * - incomplete: the log has lost transactions. The file is removed when a leader has sent those
- *   transactions again.
+ * - lastCommitted: the zxid of a committed transaction that is in the log. If the log later ends
+ *   before this zxid, the log has lost data. The file is updated about once a second, so it lags
+ *   behind the real last commit. Only the first zxid that is recorded in each epoch is flushed to
+ *   disk at once, so a power loss may lose newer values.
+ * - lineage: one entry (a term) for each epoch of this history, and the newest recovery from a lost
+ *   quorum. A term is written in the background, after the first commit of its epoch.
+ * - incomplete: exists if the log has lost transactions. The file is removed when a leader has sent
+ *   those transactions again.
  */
 import type { Log } from '../../lib/base/ports.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
@@ -34,7 +33,7 @@ export class DiskRecords {
   #committed: Zxid | undefined
   #lineage: Lineage = { terms: [], recovery: undefined }
   #isIncomplete = false
-  /** The value of `committed` that was last written to the file. */
+  /** The zxid that was last written to the file `lastCommitted`. */
   #noted: Zxid | undefined
   #isNoteDurable = true
   /** The epoch of the newest `lastCommitted` value that this process has synced. */
@@ -99,7 +98,9 @@ export class DiskRecords {
   }
 
   /**
-   * Records the lineage durably. Nothing is written if only the end of the newest term has changed.
+   * Durably writes the file `lineage`, which has one entry (a term) for each epoch of this member's
+   * history. The file omits the last zxid of the newest term, so a change of that zxid alone causes
+   * no write.
    */
   descendFrom(lineage: Lineage): Promise<void> {
     return this.#inTurn(async () => {
@@ -111,9 +112,10 @@ export class DiskRecords {
   }
 
   /**
-   * Records that everything up to `committed` is durable in the log. This also clears `incomplete`,
-   * because no transaction is missing any more. Only the first value of each epoch is synced, and
-   * no client write waits for the file.
+   * Records in the file `lastCommitted` that everything up to `committed` is durable in the log.
+   * This also removes the file `incomplete`, because the log no longer lacks any transaction.
+   * `lastCommitted` is flushed to disk only for the first zxid that is recorded in each epoch.
+   * Clients never wait for these file writes.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     if (this.#committed === committed && !this.#isIncomplete) return
@@ -125,9 +127,9 @@ export class DiskRecords {
   }
 
   /**
-   * Logs a failure to write one of the record files, but only the first time. The member continues,
-   * because the records are allowed to lag behind. An outdated `lastCommitted` can't reveal the
-   * loss of later transactions, though.
+   * Logs a failure to write one of this class's files, but only the first time. The member keeps
+   * running, because the files are allowed to be out of date. The drawback is that if the log later
+   * loses transactions newer than `lastCommitted`, that file won't reveal the loss.
    */
   readonly #logFailure = (error: unknown): void => {
     if (this.#hasWarned) return
@@ -136,8 +138,8 @@ export class DiskRecords {
   }
 
   /**
-   * Call this before the log is truncated to `last`. When the promise resolves, `lastCommitted` is
-   * no higher than `last`.
+   * Lowers the zxid in the file `lastCommitted` to `last`, if it is higher. Await this before
+   * truncating the log to `last`, or the truncation would later look like data loss.
    */
   async cutTo(last: Zxid): Promise<void> {
     if (this.#committed === undefined || this.#committed <= last) return
@@ -146,18 +148,18 @@ export class DiskRecords {
   }
 
   /**
-   * Syncs `lastCommitted`, so that its newest value survives a power loss. A failure is only
-   * logged.
+   * Flushes the file `lastCommitted` to disk, so that its newest value survives a power loss. If
+   * that fails, the error is logged instead of thrown.
    */
   sync(): Promise<void> {
     return this.#note(true).catch(this.#logFailure)
   }
 
   /**
-   * Checks the records against a log that ends with `last`. If `last` is before the last known
-   * commit, the log has lost the transactions in between. If `last` is in an epoch that none of the
-   * records mention, Apache has run on this directory since they were written. In that case, the
-   * ensemble id is no longer treated as final.
+   * Compares this class's files with `last`, the last zxid in the log. If `last` is before the zxid
+   * in `lastCommitted`, the log has lost the transactions in between. If `last` is in a later epoch
+   * than any in the files, Apache has run on this directory since they were written. The ensemble
+   * id then loses its mark as final (the lowest bit), so a leader may choose another id.
    */
   async compareWith(last: Zxid): Promise<void> {
     const recorded = [this.#committed, this.#lineage.terms.at(-1)?.last]
@@ -187,8 +189,8 @@ export class DiskRecords {
   }
 
   /**
-   * Clears the record of a loss, once a leader has sent the missing transactions and they are
-   * durable.
+   * Removes the file `incomplete`, which says that the log has lost transactions. Call this when a
+   * leader has sent the missing transactions and they are durable.
    */
   async complete(): Promise<void> {
     if (!this.#isIncomplete) return
@@ -212,9 +214,9 @@ export class DiskRecords {
     if (committed === undefined) return
     if (committed === this.#noted && (this.#isNoteDurable || !sync)) return
     this.#isNoteDurable = false
-    // Overwrite the file in place. That needs no new disk space, and a power loss cannot lose the
-    // previous value together with the new one. The file holds the value on two lines, so a reader
-    // can detect a partial write because the lines differ.
+    // Overwrite the file in place. That needs no new disk space, and a power loss can't destroy
+    // both the old value and the new one. The file holds the value twice, on two lines, so a reader
+    // can detect a partial write by comparing the lines.
     const path = `${this.#dir}/${RECORD_FILES.committed}`
     await this.#disk.overwrite(path, printNote(committed), { sync })
     this.#noted = committed

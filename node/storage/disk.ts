@@ -90,7 +90,10 @@ export interface Disk {
   space(dir: string): Promise<VolumeSpace>
   /** Makes creations, renames and removals in the directory durable. */
   syncDir(dir: string): Promise<void>
-  /** Creates the file, empties an existing one. */
+  /**
+   * Opens a transaction log for writing. A missing file is created, and an existing file is
+   * emptied.
+   */
   openLog(file: string, options: { readonly sync: boolean }): Promise<LogFile>
   openForWrite(file: string): Promise<ByteSink>
 }

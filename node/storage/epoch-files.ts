@@ -15,20 +15,23 @@ export interface Epochs {
   readonly accepted: number
   readonly current: number
   /**
-   * True if the file acceptedEpoch was lost. It stays missing until the member accepts an epoch
-   * again.
+   * True if `accepted` is only a guess, because the acceptedEpoch file is missing or implausible.
+   * The file isn't written until the member accepts an epoch again.
    */
   readonly isPromiseLost: boolean
 }
 
 /**
  * A member that has lost its acceptedEpoch file has to guess the value. It adds this number to the
- * epoch of its last transaction. A guess that is too low would be dangerous: the member could
- * accept the same epoch from a second leader, and both leaders would commit.
+ * latest epoch that it knows of. A guess that is too low would be dangerous. The member could then
+ * accept one epoch from two different leaders, and both leaders could commit transactions.
  */
 const EPOCHS_FORGOTTEN_MAX = 10_000
 
-/** The epoch in the file's first line; undefined when it is missing. Rejects with StorageError. */
+/**
+ * Returns the epoch in the file's first line, or undefined if the file is missing. Rejects with
+ * StorageError.
+ */
 export async function readEpoch(
   disk: Disk,
   dir: string,
@@ -59,8 +62,8 @@ interface FoundEpochs {
   readonly accepted: number | undefined
   readonly current: number | undefined
   /**
-   * The value in the temporary file of currentEpoch, if a crash interrupted that write before the
-   * rename.
+   * The value in `currentEpoch.tmp`, which is left behind if the member crashed before renaming it
+   * to currentEpoch.
    */
   readonly interrupted: number | undefined
 }
@@ -69,19 +72,22 @@ interface FoundEpochs {
 type EpochVerdict = Epochs | { readonly file: EpochFile; readonly problem: string }
 
 /**
- * The epochs of a member whose newest transaction is `lastZxid` (disk.md "Epoch checks at start").
- * A missing currentEpoch counts as the epoch of that transaction. A missing acceptedEpoch counts as
- * 0 if the transaction's epoch is 0, as on a new member or one that was standalone until now.
+ * Determines the epochs of a member whose newest transaction is `lastZxid` (disk.md "Epoch checks
+ * at start"). If currentEpoch is missing, the epoch of that transaction is used. If acceptedEpoch
+ * is missing and the transaction's epoch is 0, acceptedEpoch counts as 0. That is the case on a new
+ * member, and on a member that was standalone until now.
  *
- * A crash during synchronisation may leave history of an epoch later than currentEpoch, because
- * currentEpoch is written after the history (quorum.md "Learner synchronisation", ZOOKEEPER-4643).
- * In that case, currentEpoch is raised to the epoch of the last transaction. This is safe because
- * logs have no gaps. If a member has one transaction of an epoch, it also has everything that a
- * quorum had acknowledged before that epoch's leader made its first proposal. So the member is like
- * any follower of that leader that has logged up to this transaction, and may vote like one. It
- * must not claim a later epoch, such as the one it was about to enter, because it may lack history
- * of that epoch. It must not claim an earlier epoch either, because the election would then prefer
- * a member with a shorter history.
+ * During synchronisation, a learner writes its history first and currentEpoch afterwards (quorum.md
+ * "Learner synchronisation", ZOOKEEPER-4643). So after a crash, the log may have transactions from
+ * an epoch later than currentEpoch. In that case, currentEpoch is raised to the epoch of the last
+ * transaction.
+ *
+ * This is safe because logs have no gaps. If a member has one transaction of an epoch, it also has
+ * everything that a quorum had acknowledged before that epoch's leader made its first proposal. So
+ * the member is in the same state as a follower of that leader, and may vote like one. The member
+ * must not claim a later epoch, such as the one that it was about to enter, because it may lack
+ * history of that epoch. It must not claim an earlier epoch either, because the election would then
+ * prefer a member with a shorter history.
  */
 export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
   const last = epochOf(lastZxid)
@@ -108,9 +114,11 @@ export function judgeEpochs(files: FoundEpochs, lastZxid: Zxid): EpochVerdict {
 }
 
 /**
- * Returns the epoch if it is plausible, and otherwise undefined, as if its file were missing. A
- * negative epoch is implausible because it was written by a member that had no database. An epoch
- * far above `reached` is implausible because it can't belong to this ensemble.
+ * Returns the epoch from an epoch file if it is plausible. Otherwise returns undefined, as if the
+ * file were missing. Two kinds of values are implausible:
+ * - A negative epoch, which a member writes only when it has no database.
+ * - An epoch far above `reached`, the latest epoch that the member is known to have entered. Such a
+ *   value can't come from this ensemble.
  */
 function known(epoch: number | undefined, reached: number): number | undefined {
   if (epoch === undefined || epoch < 0 || !isPlausibleEpoch(epoch, reached)) return undefined
@@ -118,9 +126,9 @@ function known(epoch: number | undefined, reached: number): number | undefined {
 }
 
 /**
- * Reads both files, compares them with the newest zxid of the loaded database, and repairs what
- * disk.md "Epoch checks at start" allows. Rejects with StorageError when they contradict the
- * database.
+ * Reads acceptedEpoch and currentEpoch, and compares them with the newest zxid of the loaded
+ * database. Repairs the files where disk.md "Epoch checks at start" allows that. Rejects with
+ * StorageError if they contradict the database.
  */
 export async function loadEpochs(
   disk: Disk,
@@ -132,8 +140,8 @@ export async function loadEpochs(
   const accepted = await readEpoch(disk, dir, EPOCH_FILES.accepted)
   const isBehind = current !== undefined && current < epochOf(lastZxid)
   const isPromised = accepted !== undefined && accepted >= epochOf(lastZxid)
-  // A crash may have left `currentEpoch.tmp` half written, so read it only if the result depends on
-  // it.
+  // A crash may have left `currentEpoch.tmp` half written, and reading it could then fail. So read
+  // that file only if `judgeEpochs` needs its value.
   const interrupted =
     isBehind && !isPromised ? await readEpoch(disk, dir, `${EPOCH_FILES.current}.tmp`) : undefined
   const verdict = judgeEpochs({ accepted, current, interrupted }, lastZxid)
@@ -142,8 +150,8 @@ export async function loadEpochs(
   }
   if (current !== verdict.current) await writeEpoch(disk, dir, EPOCH_FILES.current, verdict.current)
   if (verdict.isPromiseLost) {
-    // Don't write the assumed value. It is only a guess, so the file stays as it is until the
-    // member really accepts an epoch.
+    // Don't write `verdict.accepted` to the acceptedEpoch file, because it is only a guess. The
+    // file stays as it is until the member really accepts an epoch.
     const reason = accepted === undefined ? 'is missing' : 'cannot be right'
     log.warn(`acceptedEpoch ${reason}, though there are transactions of an ensemble`, {
       file: `${dir}/${EPOCH_FILES.accepted}`,

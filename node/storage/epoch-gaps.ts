@@ -1,14 +1,15 @@
 /**
  * Detects a log that lacks the end of an epoch, or a whole epoch. The zxids don't reveal such a
- * gap, because the first transaction of an epoch may follow any zxid of an earlier epoch. The tree
- * digests do reveal it. Suppose the tree matches its digest at the end of an epoch, but matches
- * none of the digests after that. Then the next epoch began with a different tree, so transactions
- * are missing. A single later match clears the suspicion: either the mismatching digest was itself
- * wrong, or nothing is missing in the end.
+ * gap, because the first transaction of an epoch may follow any zxid of an earlier epoch.
+ *
+ * The tree digests in the log do reveal the gap. Suppose the replayed tree matches the digest at
+ * the end of an epoch, but matches no later digest. Then the next epoch began with a different
+ * tree, so transactions are missing. If even one later digest matches, no gap is reported. Either
+ * the digests before it were themselves wrong, or the tree has reached the right state anyway.
  *
  * A tree that was loaded from a fuzzy snapshot can't match any digest until the replay reaches the
  * transaction at which the snapshot was finished. If the log skips that transaction, a gap is
- * suspected in the same way.
+ * suspected too, and later digests must disprove it.
  */
 import { epochOf, hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -19,7 +20,10 @@ import type { DigestPoint } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
 import { LOG_HEADER_BYTES, type LogRecord } from './txn-log.ts'
 
-/** The start of a log file that begins a new epoch. The log file before it may be missing. */
+/**
+ * The start of a log file whose first transaction is in a new epoch. A whole log file may be
+ * missing just before this point.
+ */
 interface Seam {
   readonly after: Zxid
   readonly next: Zxid
@@ -34,22 +38,23 @@ export class EpochGaps {
    */
   #digest: bigint | null
   /**
-   * Where a gap is suspected: the tree's digest matched before this point, and hasn't matched
-   * since.
+   * The position in the log where a gap is suspected. It is cleared as soon as the tree matches a
+   * digest that comes after this position.
    */
   #seam: Seam | null = null
   #isWrong = false
 
-  /** The transaction with which a fuzzy snapshot ended, or 0 if that is unknown. */
+  /** The zxid at which the loaded fuzzy snapshot was finished, or 0 if that is unknown. */
   readonly #exactAt: Zxid
   /**
-   * A transaction at which the member was serving clients, so the tree must match the digests from
-   * there on. It is 0 if none is known.
+   * A zxid at which the member was serving clients, or 0 if none is known. From this zxid on, the
+   * tree must match the digests in the log.
    */
   readonly #servedZxid: Zxid
   /**
-   * True if the loaded snapshot was received from a leader and has no digest, and the tree hasn't
-   * matched any digest in the log since.
+   * True while no digest has confirmed a tree that came from a leader. A snapshot that was received
+   * from a leader contains no digest. The field becomes false as soon as the tree matches a digest
+   * in the log.
    */
   #isUnproven: boolean
 
@@ -75,7 +80,7 @@ export class EpochGaps {
   before({ zxid, offset, file }: LogRecord): void {
     const after = this.#database.lastZxid
     // Check only the first record of each file. A gap between epochs can go unnoticed only if a
-    // whole file is lost, because other losses leave visible damage.
+    // whole file is lost. Any other loss leaves visible damage in a file.
     if (offset !== LOG_HEADER_BYTES || epochOf(zxid) === epochOf(after)) return
     if (this.#seam !== null) return
     const isEndSkipped = after < this.#exactAt && this.#exactAt < zxid
@@ -105,9 +110,9 @@ export class EpochGaps {
   end(): void {
     if (this.#seam === null || !this.#isWrong) return
     const { after, next, file } = this.#seam
-    // If a member crashed while it was synchronising, its tree may contain changes that its log
-    // doesn't have yet. A digest mismatch then doesn't prove that transactions are missing, unless
-    // the member has served clients since.
+    // If a member crashed while it was synchronising, its snapshot may contain changes that its log
+    // doesn't have yet. The digests then mismatch even if no transaction is missing. In that case,
+    // report a gap only if the member has served clients since the suspected gap.
     const hasServed = next <= this.#servedZxid && this.#servedZxid <= this.#database.lastZxid
     if (this.#isUnproven && !hasServed) return
     const what = `${hex(next)} follows ${hex(after)}, but not this tree: transactions are missing`

@@ -73,7 +73,10 @@ export async function listLogs(disk: Disk, dir: string): Promise<StorageFile[]> 
   return files.sort(oldestFirst)
 }
 
-/** Files that look like logs or snapshots but are not: copies that were made by hand. */
+/**
+ * Returns the names that start like those of logs or snapshots but aren't valid, such as those of
+ * copies made by hand.
+ */
 export async function listStrays(disk: Disk, dir: string): Promise<string[]> {
   const names = await disk.list(dir)
   return names.filter(name => {

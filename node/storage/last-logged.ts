@@ -1,8 +1,8 @@
 /**
- * The file `lastLogged` records how far the log of a standalone server reaches. It is stored next
- * to the snapshots, so that it survives if the log's volume is lost (`lost-log.ts`).
- * `lastCommitted` cannot be used for this, because elections take that file as proof that the data
- * comes from an ensemble.
+ * The file `lastLogged` records the newest zxid in a standalone server's log. The file is stored
+ * next to the snapshots, so that it survives if the log's volume is lost (`lost-log.ts`). The file
+ * `lastCommitted` can't serve this purpose, because elections treat it as proof that the data comes
+ * from an ensemble.
  */
 import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
@@ -37,8 +37,8 @@ export class LastLogged {
   }
 
   /**
-   * Writes `last` to the file immediately, because a restore may have shortened the history since
-   * the file was last written.
+   * Creates the tracker, and writes `last` to the file immediately. The old value may be too high,
+   * because a restore may have shortened the history.
    */
   static async open(options: Options, last: Zxid): Promise<LastLogged> {
     const record = new LastLogged(options, last)
@@ -47,8 +47,8 @@ export class LastLogged {
   }
 
   /**
-   * Records that the log is durable up to `last`. The file is updated within a second, and no reply
-   * waits for that.
+   * Records that the log is durable up to `last`. The file is updated within a second. Replies to
+   * clients don't wait for the update.
    */
   advance(last: Zxid): void {
     this.#last = last
@@ -67,8 +67,8 @@ export class LastLogged {
   }
 
   /**
-   * Writes the file. A failure doesn't stop the server, because the file is allowed to lag behind.
-   * An outdated value can't reveal the loss of later transactions, though.
+   * Writes the file. A failed write doesn't stop the server, because the file is allowed to lag
+   * behind the log. The only harm is that losing the newer transactions would go unnoticed.
    */
   #write(sync: boolean): Promise<void> {
     const { disk, dirs, log } = this.#options

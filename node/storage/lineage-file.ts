@@ -5,8 +5,9 @@ import { epochOf, hex, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 
 /**
- * Formats the file. The counter of the newest term is written as 0, because the log shows where
- * that term ends.
+ * Returns the text of the file `lineage`. Each `term` line holds the last zxid of one epoch. The
+ * newest epoch is an exception: the counter of its zxid is written as 0, because its last zxid can
+ * be read from the transaction log.
  */
 export function printLineage({ terms, recovery }: Lineage): string {
   const lines = terms.map(({ last, timeMs, checksum, headerChecksum = '' }, at) => {

@@ -1,10 +1,11 @@
 /**
  * Reads the log on disk for learners that need older transactions than the leader keeps in memory
- * (quorum.md "DIFF, TRUNC or SNAP"). It is read in slices while new entries are appended. The
- * reader never returns transactions with a gap between them (ZOOKEEPER-2846, 2418). Within an
- * epoch, the counters reveal a gap. Between epochs, the reader detects a gap by finding a snapshot
- * whose zxid lies between two consecutive log records. Such a snapshot exists only if the member
- * received a SNAP instead of the transactions in between.
+ * (quorum.md "DIFF, TRUNC or SNAP"). The log is read in slices while new entries are appended.
+ *
+ * The reader never returns transactions with a gap between them (ZOOKEEPER-2846, 2418). Within an
+ * epoch, the zxid counters reveal a gap. Between epochs, the sign of a gap is a snapshot whose zxid
+ * lies between two consecutive log records. Such a snapshot exists only if the member received a
+ * SNAP instead of the transactions in between.
  */
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
@@ -24,9 +25,12 @@ interface LogCursorEntry {
 }
 
 interface LogCursorSlice {
-  /** The transaction that precedes the first of `entries` in the log. */
+  /** The zxid of the transaction that comes just before `entries` in the log. */
   readonly base: Zxid
-  /** The log entry of `base`, if that is the learner's last transaction. */
+  /**
+   * The log entry of the transaction `base`. It is present only if `base` equals the option
+   * `after`, the last transaction that the learner already has.
+   */
   readonly baseEntry?: Uint8Array | undefined
   readonly entries: readonly LogCursorEntry[]
 }
@@ -96,20 +100,27 @@ export class LogCursor {
     return this.#problem
   }
 
-  /** True if the problem is in the files, and won't go away by itself. */
+  /**
+   * True if `problem` means that transactions may be missing from the log files. Calling `next`
+   * again won't help in that case.
+   */
   get isBroken(): boolean {
     return this.#isBroken
   }
 
-  /** The last transaction before any problem. */
+  /**
+   * The last zxid that the cursor has reached. If `problem` is set, the log is usable up to this
+   * zxid.
+   */
   get last(): Zxid {
     return this.#last ?? this.#after
   }
 
   /**
-   * Returns the next transactions, up to `upTo`, which must be durable. The first call starts after
-   * the newest transaction that is not above `after`. Returns undefined if the log does not reach
-   * `upTo` without a gap. Rejects with StorageError for a damaged file or a failed disk operation.
+   * Returns the next transactions, up to the zxid `upTo`. That transaction must already be durable.
+   * The first call starts with the first transaction that is newer than the option `after`. Returns
+   * undefined if the log has a gap or ends before `upTo`. Rejects with StorageError if a file is
+   * damaged or a disk operation fails.
    */
   async next(
     upTo: Zxid,
@@ -191,11 +202,11 @@ async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
 }
 
 /**
- * Returns how much of the log may be read before sending a snapshot is preferred
- * (`zookeeper.snapshotSizeFactor`). The limit is `factor` times the size of the newest snapshot on
- * disk or of the current tree, whichever is larger. The snapshot's size alone would be misleading:
- * a member that started without data may have a large tree by now, but only the snapshot of its
- * empty tree.
+ * Returns the maximum number of log bytes to read for a learner. A learner that needs more gets a
+ * snapshot instead. The limit is `factor` (`zookeeper.snapshotSizeFactor`) times the size of the
+ * newest snapshot or of the current tree, whichever is larger. The tree's size counts because the
+ * snapshot may be outdated. For example, a member that started without data may have a large tree
+ * but only an empty snapshot.
  */
 export async function feedLimit(
   disk: Disk,

@@ -1,7 +1,8 @@
 /**
- * The file `logLocation` records where the last process kept its transaction log. It is stored next
- * to the snapshots. With it, a member can tell whether `dataLogDir` was changed or the log files
- * were deleted on purpose.
+ * The file `logLocation` records the folder in which the member's previous process kept its
+ * transaction log. The file is stored next to the snapshots. If the log files are missing, it lets
+ * the member tell two causes apart: a changed `dataLogDir`, and log files that were deleted on
+ * purpose.
  */
 import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
 import { writeAtomically } from './disk.ts'
@@ -19,8 +20,9 @@ const HERE = '.'
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'log'>
 
 /**
- * Returns the recorded `version-2` folder of the transaction log. Returns undefined if there is no
- * record, as with data from Apache, from before 0.4, or from a backup.
+ * Returns the transaction log's `version-2` folder, as recorded in the file `logLocation`. Returns
+ * undefined if no folder is recorded. That is the case for data from Apache, from zkcluster before
+ * 0.4, or from a backup.
  */
 export async function readLogLocation({ disk, dirs }: Options): Promise<string | undefined> {
   const file = `${dirs.snapshots}/${NAME}`

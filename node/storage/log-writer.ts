@@ -1,7 +1,8 @@
 /**
- * Appends transactions and reports when they are durable, using group commit. While one write is in
- * flight, the next batch fills; when the write ends, one call of `onDurable` reports everything
- * that it covered. There is no timer, one write per batch, and no allocation per transaction.
+ * Appends transactions to the log and reports when they are durable, using group commit. While one
+ * batch is being written, new transactions collect in the next batch. When the write ends, one call
+ * of `onDurable` reports the whole batch. Each batch takes one write, and no memory is allocated
+ * per transaction. Only `flushLater` waits for a timer.
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import type { Alarm, Clock, Timers } from '../../lib/base/ports.ts'
@@ -48,11 +49,12 @@ export interface LogWriterOptions extends LogConfig {
   readonly disk: Disk
   /** The folder of the log, `<dataLogDir>/version-2`. */
   readonly dir: string
-  /** The newest zxid on disk; appended entries are newer. */
+  /** The newest zxid that is already on disk. Every appended entry must have a higher zxid. */
   readonly lastZxid: Zxid
   readonly clock: Clock
   /**
-   * Returns true while the event loop must not block on a write, however quick the disk has been.
+   * While this returns true, the writer doesn't block the event loop with a synchronous write, even
+   * if the disk has been fast.
    */
   readonly mustNotBlock?: () => boolean
   /**
@@ -142,7 +144,7 @@ export class LogWriter {
   #lastZxid: Zxid
   #durableZxid: Zxid
   #closed: Promise<void> | null = null
-  /** Called when a batch has ended, successfully or not. */
+  /** Callbacks to run when the write of a batch has ended, whether or not it succeeded. */
   readonly #waiting: (() => void)[] = []
 
   constructor(options: LogWriterOptions) {
@@ -192,8 +194,8 @@ export class LogWriter {
   }
 
   /**
-   * Starts writing the appended entries when this turn ends. If a write is in flight, they are
-   * written when it ends.
+   * Starts writing the appended entries at the end of this turn of the event loop. If a write is in
+   * flight, the entries are written after that write.
    */
   flush(): void {
     if (this.#filling.segments.length === 0) return
@@ -209,8 +211,8 @@ export class LogWriter {
   }
 
   /**
-   * Like `flush`, for entries that no client is waiting for. One write covers all that arrive
-   * within 20 ms.
+   * Like `flush`, but for entries that no client is waiting for. All entries that arrive within 20
+   * ms are written together.
    */
   flushLater(): void {
     if (this.#isAwaited || this.#busy || this.#filling.segments.length === 0) return
@@ -231,7 +233,8 @@ export class LogWriter {
 
   readonly #laterIsNow = (): void => {
     this.#later = undefined
-    // Measure the waiting time from now, because nothing was waiting for these entries before.
+    // The `waitedMs` that is passed to `onWrite` counts from now, because no client has been
+    // waiting for these entries.
     this.#filling.beganMs = this.#options.clock.monotonicMs()
     this.#writeWhatWaits()
   }
@@ -244,8 +247,9 @@ export class LogWriter {
   }
 
   /**
-   * Whether the event loop may block on this write. It may not if the batch has several entries,
-   * because that shows that the event loop has other work to do.
+   * Checks whether the current batch may be written synchronously, blocking the event loop. Only a
+   * batch with a single entry qualifies. A larger batch shows that the member is busy, so the event
+   * loop has other work to do.
    */
   #mayWaitFor(file: OpenFile): boolean {
     const { entries, segments, writer } = this.#filling
@@ -258,8 +262,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes synchronously, blocking the event loop. That avoids handing the write to another thread
-   * and being woken up afterwards, which together make up half the cost of a write with one entry.
+   * Writes synchronously, blocking the event loop. An asynchronous write has to be handed to
+   * another thread, which must then wake up the event loop. For a write with one entry, those two
+   * steps are half of the cost.
    */
   #writeNow(file: OpenFile): void {
     const { clock } = this.#options
@@ -352,10 +357,10 @@ export class LogWriter {
   }
 
   /**
-   * Starts a new log file. The first write includes the header and goes to an empty file, and the
-   * file is padded only afterwards. So no crash leaves a padded file without a header, which would
-   * be unreadable. The directory is synced in parallel with that write, so starting a file takes
-   * only as long as one sync (Apache never syncs the directory).
+   * Starts a new log file. The first write includes the header and goes to an empty file. The file
+   * is padded only after that write. Otherwise a crash could leave a padded file without a header,
+   * which would be unreadable. The directory is synced in parallel with the first write, so
+   * starting a file takes only as long as one sync. (Apache never syncs the directory.)
    */
   #beginFile(name: Zxid, bytes: Uint8Array, next: () => void): void {
     const { disk, dir, forceSync, reclaimSpace } = this.#options
@@ -413,9 +418,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes bytes. If the disk is full, waits for space and writes all the bytes again, because the
-   * failed write may have stored only some of them. Other programs may take the new space first, so
-   * the disk can be full again.
+   * Writes bytes. If the disk is full, it waits for free space and then writes all the bytes again,
+   * because the failed write may have stored only some of them. This can repeat, because other
+   * programs may use up the free space first.
    */
   #put(file: OpenFile, bytes: Uint8Array, done: (error?: Error) => void): void {
     const { reclaimSpace } = this.#options
@@ -432,9 +437,9 @@ export class LogWriter {
   }
 
   /**
-   * Returns the size to which the file must be preallocated before `more` bytes are written. As in
-   * Apache, it is 16 plus a multiple of preAllocSizeBytes, but it is never less than the write
-   * needs (ZOOKEEPER-2249).
+   * Returns the size to which the file must be preallocated before a write of `more` bytes. As in
+   * Apache, that size is a multiple of preAllocSizeBytes, plus the 16 bytes of the file header. It
+   * is always large enough for the write (ZOOKEEPER-2249).
    */
   #sizeFor(file: OpenFile, more: number): number {
     const step = this.#options.preAllocSizeBytes

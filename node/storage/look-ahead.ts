@@ -4,7 +4,8 @@ import { ENTRY_MIN_BYTES, RECORD_HEAD_BYTES } from './txn-log.ts'
 
 const ENTRIES_AHEAD = 32
 /**
- * The offset of the path in an entry that begins with one, after the header and the path's length.
+ * The offset of the znode path within a log entry. If an entry has a path, it comes after the
+ * entry's header and a 4-byte length.
  */
 const PATH_OFFSET: number = ENTRY_MIN_BYTES + 4
 
@@ -27,7 +28,10 @@ export class LookAhead {
     this.#index = index
   }
 
-  /** Prefetches from the entry at `start`, which is replayed next. */
+  /**
+   * Prefetches the parts of the path index that the next log entries will need. `start` is the
+   * offset of the next entry to be replayed.
+   */
   from(view: DataView, start: number): void {
     if (view !== this.#view || start >= this.#next) this.#warm(view, start)
   }

@@ -1,11 +1,10 @@
 /**
  * Detects that `dataDir` has been separated from its transaction log. This happens when a container
  * is recreated and only /data is a named volume, or when `dataLogDir` is changed or removed. Apache
- * then serves the last snapshot. On a server that hasn't taken a snapshot yet, that is an empty
- * tree.
+ * then serves the last snapshot, or an empty tree if it hasn't taken a snapshot yet.
  *
- * We detect it when the log's `version-2` folder does not exist, or differs from the folder that
- * the last start used. Missing log files alone don't count, because administrators delete those on
+ * We suspect a loss if the log's `version-2` folder does not exist, or isn't the folder that the
+ * last start used. Missing log files alone don't count, because administrators delete those on
  * purpose to go back to a snapshot.
  */
 import { hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
@@ -20,8 +19,9 @@ export const RECOVER_MARKER = 'recover'
 /**
  * Checks whether the transaction log was lost. Returns a description of the loss, or undefined if
  * no transaction is known to be lost. `acknowledged` is the newest acknowledged zxid, according to
- * a file in `dataDir`. Call this before `recover`, which creates the log's folder. Rejects with
- * StorageError if the log still exists, and `dataLogDir` was merely removed from zoo.cfg.
+ * a file in `dataDir`. Call this before the function `recover`, which creates the log's folder.
+ * Rejects with StorageError if `dataLogDir` was removed from zoo.cfg, and the log is still in that
+ * folder.
  */
 export async function findLostLog(
   options: RecoveryOptions,
@@ -34,16 +34,16 @@ export async function findLostLog(
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
   const former = await readLogLocation(options)
   if (exists && former === dirs.logs) return undefined
-  // Report no loss in these two cases, because `recover` will refuse to start with a more precise
-  // message.
+  // In the next two cases, don't report a loss. The function `recover` will stop the member from
+  // starting, and has a more precise message.
   if (!exists && !createDirs) return undefined
   if (isSeparate && (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   if (snapshot === undefined) return undefined
   const hasLogs = (await listLogs(disk, dirs.logs)).length > 0
-  // If the log's former location wasn't recorded, we suspect a loss only if the log folder is in
-  // `dataDir` and is empty. That is what we would see if `dataLogDir` was removed from zoo.cfg
-  // during an upgrade.
+  // If the log's former location wasn't recorded, suspect a loss only if the log folder is inside
+  // `dataDir` and has no log files. That is what we find if someone removed `dataLogDir` from
+  // zoo.cfg during an upgrade.
   if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
   if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
   const last = await newestZxidOnDisk(disk, dirs)
@@ -55,8 +55,9 @@ export async function findLostLog(
     const change = isMoved ? ` (dataLogDir was ${parentOf(former)} at the last start)` : ''
     return `writes up to zxid ${hex(acknowledged)} were acknowledged, but ${found}${change}`
   }
-  // Apache doesn't record how far its log reached, so we can't prove a loss. Warn if the only
-  // snapshot is the empty one, because that is unlikely to be a restored backup.
+  // If Apache wrote this directory, no file records the last acknowledged zxid, so we can't prove a
+  // loss. A snapshot without a log may also be a restored backup. But that is unlikely if the only
+  // snapshot is the initial, empty one, so warn in that case.
   if (!exists && snapshot.zxid === NO_ZXID) {
     log.warn('dataDir has been used before, but dataLogDir is new', {
       advice: `Any earlier writes are missing. Keep ${dirs.marker} on a persistent volume (${LOST_LOG_PAGE})`,
@@ -66,9 +67,10 @@ export async function findLostLog(
 }
 
 /**
- * Refuses to start if the log is still in its former folder. Even a member that could get the data
- * from its leader must not start. It would begin a second log in `dataDir`, and the next start
- * would then fail once `dataLogDir` is back in zoo.cfg.
+ * Stops the member from starting if the transaction log is still in its former folder. This applies
+ * even if the member could get the data from its leader. If the member started, it would begin a
+ * second log in `dataDir`. It would then fail to start once someone puts `dataLogDir` back into
+ * zoo.cfg.
  */
 async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
   // If the old folder can't be read any more, treat the transaction log in it as lost.
@@ -78,7 +80,10 @@ async function refuseAbandoned(options: RecoveryOptions, former: string): Promis
   throw new StorageError('abandonedLog', options.dirs.logs, undefined, what)
 }
 
-/** Whether an administrator has created the file `recover` or `initialize`. */
+/**
+ * Checks whether an administrator has accepted the loss of the log, by creating the file `recover`
+ * or `initialize`.
+ */
 export async function isLossAccepted({ disk, dirs }: RecoveryOptions): Promise<boolean> {
   const markers = [`${dataDirOf(dirs)}/${RECOVER_MARKER}`, `${dirs.marker}/${INITIALIZE_MARKER}`]
   for (const marker of markers) if ((await disk.size(marker)) !== undefined) return true

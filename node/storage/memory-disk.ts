@@ -50,7 +50,10 @@ export class MemoryDisk implements Disk {
   logWrites = 0
   /** Writes that would exceed this are refused. */
   capacityBytes: number = Number.MAX_SAFE_INTEGER
-  /** Files whose bytes cannot be written or created. */
+  /**
+   * Paths that simulate I/O errors. Writing to such a path, renaming a file to it or syncing it as
+   * a directory fails with EIO.
+   */
   readonly broken: Set<string> = new Set()
   #entries: Map<string, Inode> = new Map()
   #durableEntries: Map<string, Inode> = new Map()

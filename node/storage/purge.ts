@@ -7,7 +7,7 @@ import { checkSnapshot } from './snapshot.ts'
 import { maybeValid } from './snapshot-format.ts'
 import { filesFrom } from './txn-log.ts'
 
-/** autopurge.snapRetainCount is at least this. */
+/** The minimum value of `autopurge.snapRetainCount`. */
 export const PURGE_RETAIN_MIN = 3
 
 /**
@@ -26,8 +26,9 @@ export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise
 }
 
 /**
- * Returns the newest intact snapshot, if there are older files that could be removed. When the disk
- * is full, this may become the only snapshot that is kept, so all its checksums are verified first.
+ * Returns the newest intact snapshot, so that the caller can remove all older files when the disk
+ * is full. Returns undefined if there are no older files to remove. All checksums of the snapshot
+ * are verified, because there will be no older snapshot to fall back on.
  */
 export async function onlyNeeded(
   disk: Disk,
@@ -62,10 +63,10 @@ export async function purgeBefore(
 }
 
 /**
- * Lists the files to remove. Snapshots come first, so that an interrupted purge leaves no snapshot
- * whose log is gone. A start would fall back to such a snapshot if it couldn't load the newer ones.
- * Snapshots and logs are each listed oldest first, so that an interrupted purge leaves no gap
- * between the remaining logs.
+ * Lists the files to remove, in an order that is safe if the purge is interrupted. Snapshots come
+ * before logs, so that no snapshot remains whose log is gone. A starting member would fall back to
+ * such a snapshot if it couldn't load the newer ones. Snapshots and logs are each listed oldest
+ * first, so that there is no gap between the remaining logs.
  */
 async function notNeeded(
   disk: Disk,

@@ -1,8 +1,9 @@
 /**
- * Loads the data of a member of an ensemble. Other voters have the same data, so damage and gaps
- * don't prevent the start. The member starts with the transactions before the damage, or without
- * data if no snapshot leads to that point. A copy of all its files is set aside first, and the disk
- * counts as incomplete until a leader has sent the missing transactions.
+ * Loads the data of an ensemble member. Damage and gaps don't keep the member from starting,
+ * because other voters have the same data. The member starts with the transactions that precede the
+ * damage. If it can't load a snapshot from before the damage, it starts without data. In both
+ * cases, it first saves a copy of all its files. Its disk then counts as incomplete until a leader
+ * has sent the missing transactions.
  */
 import { hex, NO_ZXID, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { discardAll } from './discard.ts'
@@ -18,9 +19,9 @@ import { StorageError } from './storage-error.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 
 /**
- * Like `recover`, but repairs damage and then starts again. `attempt` returns fresh options for
- * each try. Rejects like `recover` when no other voter can send what is lost, and when the data
- * cannot be set aside.
+ * Calls `recover`. If that fails because of damaged files, repairs them and tries again. `attempt`
+ * returns fresh options for each try. Rejects if transactions are lost and no other voter can send
+ * them, or if a copy of the damaged data can't be saved.
  */
 export async function recoverMember(
   attempt: () => RecoveryOptions,
@@ -35,8 +36,9 @@ export async function recoverMember(
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLogLocation(options)
-      // The recorded hole no longer applies if the log now reaches its zxid, which happens when an
-      // administrator has put the missing file back.
+      // After a loss of transactions, the file `hole` holds a zxid that the member's history must
+      // reach again. Ignore the file if the recovered log already reaches that zxid. That happens
+      // when an administrator has put a missing log file back.
       const hole = await readHole(disk, dirs.snapshots)
       const isOpen = hole !== undefined && hole > recovered.lastZxid
       return { ...recovered, holeUpTo: isOpen ? hole : undefined }
@@ -47,8 +49,8 @@ export async function recoverMember(
 }
 
 /**
- * Records a lost transaction log as a hole (`hole.ts`), so that the member doesn't vote for a
- * leader that also lacks the lost writes.
+ * If the transaction log is lost, records the loss in the file `hole` (see `hole.ts`). The member
+ * then votes only for a leader that has the lost writes.
  */
 async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
   const { disk, dirs } = options
@@ -97,8 +99,9 @@ async function startOver(
 }
 
 /**
- * Sets the damaged data aside and records the loss. `lostFrom` is the zxid from which transactions
- * are certainly lost. It is undefined if the damage may be just an incomplete last write.
+ * Saves a copy of the damaged data, and records that transactions were lost. `lostFrom` is the
+ * first zxid that is certainly lost. It is undefined if the damage may be just an incomplete last
+ * write.
  */
 async function giveUp(
   options: RecoveryOptions,
@@ -110,8 +113,8 @@ async function giveUp(
   await setAside(options, reason)
   if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
   if (lostFrom !== undefined) {
-    // A data directory from Apache doesn't record the last commit. The zxids in its file names
-    // still show how far its history reached.
+    // Find out how far the lost history reached. Apache doesn't record the last committed zxid in
+    // its data directory. If that record is missing, use the zxids in the file names instead.
     const files = [
       ...(await listLogs(disk, dirs.logs)),
       ...(await listSnapshots(disk, dirs.snapshots)),
@@ -125,9 +128,9 @@ async function giveUp(
 }
 
 /**
- * Whether there are snapshots, and all of them are corrupt. Other failures, such as a lack of
- * memory, don't count. They would occur on every member, so fetching the data from another member
- * wouldn't help.
+ * Checks whether snapshots exist and all of them are corrupt. A snapshot isn't corrupt if loading
+ * it failed for another reason, such as a lack of memory. Such a failure would occur on every
+ * member, so fetching the data from another member wouldn't help.
  */
 async function areSnapshotsDamaged({ disk, dirs, compression }: RecoveryOptions): Promise<boolean> {
   const files = await listSnapshots(disk, dirs.snapshots)

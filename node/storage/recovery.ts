@@ -1,6 +1,6 @@
 /**
- * Recovery (disk.md "Recovery"): rebuilds the database from the newest usable snapshot and the log
- * after it. Every attempt starts with a new database. Apache reuses the same database for all
+ * Rebuilds the database from the newest usable snapshot and the log after it (disk.md "Recovery").
+ * Each snapshot that is tried is loaded into a new database. Apache reuses one database for all
  * attempts, so it keeps the sessions from a snapshot that turned out to be damaged.
  */
 import { InvariantError } from '../../lib/base/invariant.ts'
@@ -29,9 +29,9 @@ import { type LogRecord, scanLogs } from './txn-log.ts'
 /** How many snapshots recovery tries before it gives up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
 /**
- * How many bytes of log are replayed between two checks of whether the tree needs compacting. This
- * limits the extra memory that a replay needs, because the tree can't grow by much more than this
- * amount between two checks.
+ * The replay checks whether the tree needs compacting each time it has applied this many bytes of
+ * log. The tree can't grow by much more than this amount between two checks, which limits the extra
+ * memory that a replay needs.
  */
 const COMPACTED_EVERY_BYTES: number = 64 << 10
 export const INITIALIZE_MARKER = 'initialize'
@@ -43,7 +43,7 @@ export interface RecoveryOptions {
   readonly timers: Timers
   readonly clock: Clock
   readonly log: Log
-  /** Creates an empty database. It is called once per attempt. */
+  /** Creates an empty database. Each attempt to load a snapshot gets a new one. */
   readonly newDatabase: () => Database
   /**
    * The setting zookeeper.db.autocreate. If true, an empty directory means a new member rather than
@@ -55,17 +55,23 @@ export interface RecoveryOptions {
    * an empty tree.
    */
   readonly trustEmptySnapshot: boolean
-  /** Completes the tree of a new member, before it is written to snapshot.0. */
+  /**
+   * Called to add initial content to the tree of a new member, before the tree is written to
+   * snapshot.0.
+   */
   readonly onNew?: (database: Database) => void
   /** The compression of the snapshot.0 that an empty member writes. */
   readonly snapshotMethod: SnapshotMethod
   /** The setting zookeeper.datadir.autocreate, which is true by default. */
   readonly createDirs?: boolean
-  /** True if another voter has the data too, so a leader can replace what is damaged here. */
+  /**
+   * True if the ensemble has other voters, so that a leader can replace damaged data on this
+   * member.
+   */
   readonly hasOthers?: boolean
   /**
-   * A transaction at which the member was serving clients. From that transaction on, its tree must
-   * match the digests in the log.
+   * A zxid at which the member is known to have been serving clients. From that transaction on, the
+   * member's tree must match the digests in the log.
    */
   readonly servedZxid?: Zxid | undefined
   /**
@@ -85,8 +91,8 @@ export interface Recovered {
   readonly snapshot: SnapshotFile | null
   readonly txnsReplayed: number
   /**
-   * The number of transactions after which the tree differed from the leader's (quorum.md "Tree
-   * digest").
+   * How many times the tree's digest differed from the leader's digest after a transaction was
+   * replayed (quorum.md "Tree digest").
    */
   readonly digestMismatches: number
   /**
@@ -95,18 +101,20 @@ export interface Recovered {
    */
   readonly isMarkedNew: boolean
   /**
-   * Set if transactions are missing from the log and no leader has sent them yet. It is the zxid of
-   * a transaction after the missing ones (`hole.ts`).
+   * The zxid of a transaction that comes after a gap in the log (`hole.ts`). It is set only while
+   * no leader has sent the missing transactions.
    */
   readonly holeUpTo?: Zxid | undefined
 }
 
 /**
- * Loads the database from the data directories. Removes leftovers: the marker `initialize`, a last
- * log file without any record, interrupted snapshots. Writes snapshot.0 for a new member. Rejects
- * with a StorageError of the kind `corrupt`, `gap`, `missing`, `misplaced` or `io`. `gap` means
- * that a transaction is missing between the snapshot and the log, or inside the log, which Apache
- * ignores. `missing` means that there is a log but no usable snapshot.
+ * Loads the database from the data directories, and writes snapshot.0 for a new member. It also
+ * removes the marker file `initialize`, a last log file without any record, and interrupted
+ * snapshots.
+ *
+ * Rejects with a StorageError of the kind `corrupt`, `gap`, `missing`, `misplaced` or `io`. `gap`
+ * means that a transaction is missing between the snapshot and the log, or inside the log. Apache
+ * ignores such gaps. `missing` means that there is a log but no usable snapshot.
  */
 export async function recover(options: RecoveryOptions): Promise<Recovered> {
   const { disk, dirs, log } = options
@@ -144,9 +152,9 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
 }
 
 /**
- * Refuses to start empty if there is any snapshot, even an incomplete one, because it proves that
- * there was data. Apache would start with an empty tree. The exception is the snapshot of zxid 0,
- * which comes from an interrupted first start.
+ * Throws if any snapshot exists, even an incomplete one. A snapshot proves that there was data, so
+ * the member must not start with an empty tree. Apache does start with an empty tree in this case.
+ * A snapshot of zxid 0 is ignored, because it comes from an interrupted first start.
  */
 async function refuseRemains({ disk, dirs }: RecoveryOptions): Promise<void> {
   const [newest] = await listSnapshots(disk, dirs.snapshots)
@@ -155,7 +163,7 @@ async function refuseRemains({ disk, dirs }: RecoveryOptions): Promise<void> {
   throw new StorageError('missing', dirs.snapshots, undefined, what)
 }
 
-/** The database to which the log is applied. */
+/** The database that was loaded from a snapshot, and to which the log is then applied. */
 interface LoadedSnapshot {
   readonly database: Database
   readonly file: SnapshotFile | null
@@ -163,9 +171,9 @@ interface LoadedSnapshot {
 }
 
 /**
- * Loads the newest usable snapshot, or returns null if there is no candidate. With `notAfter`, it
- * only accepts a snapshot that contains no newer transactions. Rejects with StorageError `missing`
- * when candidates exist but none loads.
+ * Loads the newest usable snapshot. If `notAfter` is given, the snapshot must contain no
+ * transaction after that zxid. Returns null if there is no complete snapshot to try. Rejects with
+ * StorageError `missing` if there are some, but none of them loads.
  */
 export async function loadSnapshot(
   options: RecoveryOptions,
@@ -208,7 +216,10 @@ export async function loadSnapshot(
   throw new StorageError('missing', dirs.snapshots, undefined, what)
 }
 
-/** Returns the newest transaction whose changes a fuzzy snapshot may contain. */
+/**
+ * Returns the zxid of the newest transaction whose changes may be in the snapshot. Snapshots are
+ * fuzzy, so this can be later than the zxid in the file's name.
+ */
 export function newestTrace(file: SnapshotFile, trailer: SnapshotTrailer): Zxid {
   let newest = file.zxid
   for (const seen of [trailer.digest?.zxid, trailer.lastZxid]) {
@@ -225,7 +236,10 @@ export interface LogPosition {
 
 interface Replayed {
   readonly recovered: Recovered
-  /** Position of the first record after `notAfter`; null when there is none. */
+  /**
+   * The position of the first record that wasn't replayed because it comes after the zxid
+   * `notAfter` (see `replay`). It is null if there is no such record.
+   */
   readonly cut: LogPosition | null
 }
 
@@ -259,10 +273,10 @@ export async function replay(
 }
 
 /**
- * Syncs the files that the previous process wrote last. A killed process may have written records,
- * or renamed a snapshot or an epoch file, without syncing those changes. The member now relies on
- * those changes, so they must survive a power loss. Only the newest log file can have unsynced
- * records.
+ * Flushes to disk the last changes of the previous process. If that process was killed, it may have
+ * written log records, or renamed a snapshot or an epoch file, without an fsync. The member now
+ * relies on those changes, so they must survive a power loss. Only the newest log file can have
+ * unsynced records.
  */
 async function syncLastChanges({ disk, dirs }: RecoveryOptions): Promise<void> {
   const newest = (await listLogs(disk, dirs.logs)).at(-1)
@@ -280,8 +294,8 @@ class Replay {
   readonly #base: LoadedSnapshot
   readonly #notAfter: Zxid | null
   /**
-   * This reader doesn't copy values, because each transaction is applied before the scan reuses its
-   * buffer.
+   * This reader returns views instead of copying values. That is safe, because each transaction is
+   * applied before `scanLogs` reuses its buffer.
    */
   readonly #reader: Reader = new Reader(undefined, ANY_FIELD, true)
   readonly #ahead: LookAhead
@@ -306,8 +320,8 @@ class Replay {
     }
     const { database } = this.#base
     const previous = database.lastZxid
-    // Skip records that the database already has. An equal zxid means the same transaction.
-    // Applying an older one again would undo newer ones.
+    // Skip records that the database already has. A record with the database's last zxid is the
+    // transaction that was applied last. Applying an older record again would undo newer changes.
     if (record.zxid <= previous) return true
     if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)
@@ -324,8 +338,8 @@ class Replay {
   }
 
   /**
-   * Compacts the tree during the replay, so that a start needs no more memory than the member did
-   * when it accepted these writes.
+   * Compacts the tree during the replay. That way, the member needs no more memory at startup than
+   * it needed when it first accepted these writes.
    */
   #compact(): void {
     const { database } = this.#base
@@ -404,8 +418,8 @@ async function removeInterrupted(disk: Disk, dir: string): Promise<void> {
 }
 
 /**
- * Removes the marker `initialize`, which is valid for one start, and returns whether it was there
- * (disk.md "Recovery").
+ * Removes the marker file `initialize`, and returns whether it was there. The file declares the
+ * member to be new, and is valid for one start only (disk.md "Recovery").
  */
 async function takeMarker(disk: Disk, dir: string): Promise<boolean> {
   const path = `${dir}/${INITIALIZE_MARKER}`

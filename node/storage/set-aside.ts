@@ -1,10 +1,10 @@
 /**
- * Keeps a copy of data that the ensemble doesn't have, before it is truncated or replaced. The copy
- * goes to `set-aside/<time>`, next to `version-2`. It is a complete data directory, on which a
- * standalone member can start (quorum-lost.md#set-aside-data). If the transaction logs are on a
- * separate volume, their copies stay on that volume, in a folder of the same name. The member never
- * removes a complete copy, because it may be the only copy of acknowledged writes. An administrator
- * has to do that.
+ * Saves a copy of a member's data before it is truncated or replaced, in cases where the rest of
+ * the ensemble doesn't have that data. The copy goes to `set-aside/<time>`, next to `version-2`. It
+ * is a complete data directory, from which a standalone member can start
+ * (quorum-lost.md#set-aside-data). If the transaction logs are on a separate volume, their copies
+ * stay on that volume, in a folder of the same name. The member never removes a finished copy,
+ * because it may be the only copy of acknowledged writes. An administrator has to remove it.
  */
 
 import { isSameBytes } from '../../lib/base/bytes.ts'
@@ -68,8 +68,8 @@ export async function setAside(options: RecoveryOptions, reason: string): Promis
 }
 
 /**
- * Returns the paths of the set-aside folders, oldest first. If a copy is split between the snapshot
- * volume and the log volume, it is listed only once.
+ * Returns the paths of the folders with set-aside data, oldest first. If a folder exists on both
+ * the snapshot volume and the log volume, only the one on the snapshot volume is listed.
  */
 export async function listSetAside(disk: Disk, { snapshots, logs }: DataDirs): Promise<string[]> {
   const paths = new Map<string, string>()
@@ -101,7 +101,10 @@ function isEmptySnapshot({ name, zxid }: StorageFile): boolean {
   return zxid === NO_ZXID && name.startsWith('snapshot')
 }
 
-/** Names of complete folders, oldest first. Removes the incomplete ones that a crash has left. */
+/**
+ * Removes the incomplete folders that a crash has left behind. Returns the names of the complete
+ * folders, oldest first.
+ */
 async function removeUnfinished(disk: Disk, places: readonly Place[]): Promise<string[]> {
   const main = places[0]!.under
   const finished: string[] = []

@@ -1,39 +1,60 @@
 /**
- * The names of the small files that zkcluster keeps in addition to Apache's. Apache ignores them,
- * and a member starts without them. They are separate files because each needs a different degree
- * of durability, and because earlier releases read them after a rollback.
- * disk.md "Files of zkcluster" has their formats.
+ * The names of the small files that zkcluster keeps in addition to Apache's files. Apache ignores
+ * them, and a member can start without them. They aren't merged into one file, because each needs a
+ * different degree of durability, and because earlier releases must be able to read them after a
+ * rollback. Their formats are in disk.md "Files of zkcluster".
  */
 
 /**
- * The files that say which ensemble and history the data belongs to. They are copied when data is
- * set aside, and deleted when a copy of the disk starts a new ensemble.
+ * The files that record which ensemble and history the data belongs to. When a member saves a copy
+ * of its data before replacing it, these files are copied too. They are deleted when a new ensemble
+ * is started from a copy of the disk.
  */
 export const RECORD_FILES = {
-  /** Replaced atomically, and durable before anything relies on it. */
+  /**
+   * The ensemble's id. The file is replaced atomically, and is durable before anything relies on
+   * it.
+   */
   ensemble: 'ensembleId',
-  /** Overwritten in place about once a second. The first value of each epoch is synced. */
+  /**
+   * The last known commit. The file is overwritten in place about once a second, and is synced only
+   * for the first value of each epoch.
+   */
   committed: 'lastCommitted',
   /**
-   * Replaced atomically. The write happens in the background, except during a recovery from a lost
-   * quorum, which waits for it.
+   * The recent epochs of the history, and its last recovery from a lost quorum (see `Lineage`). The
+   * file is replaced atomically and in the background. The member waits for the write only during a
+   * recovery.
    */
   lineage: 'lineage',
-  /** Created atomically when transactions are lost, and removed when a leader has sent them. */
+  /**
+   * Says why transactions are missing. The file is created atomically when transactions are lost,
+   * and is removed after a leader has sent them again.
+   */
   incomplete: 'incomplete',
 } as const
 
 /** The files that describe only this member's disk or its surroundings. */
 export const LOCAL_FILES = {
-  /** Replaced atomically. It has no effect without `incomplete`. */
+  /**
+   * Records that transactions are missing from the middle of the log. It holds a zxid that comes
+   * after them. The file is replaced atomically, and has no effect unless the file `incomplete`
+   * exists.
+   */
   hole: 'hole',
-  /** Overwritten in place by a standalone server. It is synced when the server starts and stops. */
+  /**
+   * The last zxid in the log. A standalone server overwrites this file in place, and syncs it at
+   * startup and shutdown.
+   */
   lastLogged: 'lastLogged',
-  /** Replaced atomically at a start, if the log has moved. */
+  /**
+   * The folder of the transaction log. The file is replaced atomically at startup if the log has
+   * moved.
+   */
   logLocation: 'logLocation',
   /**
-   * Replaced by a rename. The directory isn't synced afterwards, because the file is only a hint. A
-   * power loss may undo the latest update.
+   * The memory limit of each voter's tree. The file is replaced by a rename, but the directory
+   * isn't synced, because the file is only a hint. A power loss may undo the latest update.
    */
   treeLimits: 'treeLimits',
 } as const

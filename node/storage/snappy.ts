@@ -1,6 +1,7 @@
 /**
- * The stream that snappy-java writes and reads (disk.md "Snapshot layout"): magic, int 1, int 1,
- * then blocks `int compressedLength` + raw snappy block of at most 32 KiB of data.
+ * Reads and writes the stream format of snappy-java (disk.md "Snapshot layout"). A stream begins
+ * with magic bytes and two ints, both 1. Blocks follow. Each block is an int with the compressed
+ * length, and then a raw snappy block that holds at most 32 KiB of data.
  */
 import { JuteError } from '../../lib/wire/reader.ts'
 import type { ByteSink, ByteSource } from './disk.ts'
@@ -8,7 +9,10 @@ import { SNAPPY_MAGIC } from './snapshot-format.ts'
 
 /** The amount of data in each block that we write, which is the same as in snappy-java. */
 const BLOCK_BYTES: number = 32 << 10
-/** The most data in a block that we read. Other writers may use larger blocks than ours. */
+/**
+ * The maximum uncompressed size of a block that we accept when reading. Other programs may write
+ * larger blocks than we do.
+ */
 const BLOCK_MAX_BYTES: number = 64 << 20
 const STREAM_HEADER_BYTES = 16
 const HASH_BITS = 14
@@ -21,9 +25,9 @@ export function snappyMaxLength(length: number): number {
 }
 
 /**
- * Compresses source[start, start + length) into `out` at `at`; returns the end. `table` has 2^14
- * entries and is scratch space. The search for repetitions is greedy: it uses the most recent
- * position that begins with the same four bytes.
+ * Compresses source[start, start + length), and writes the result to `out` at the offset `at`.
+ * Returns the offset after the result. `table` is scratch space with 2^14 entries. The search for
+ * repetitions is greedy: it uses the most recent position that begins with the same four bytes.
  */
 export function snappyCompress(
   source: Uint8Array,
@@ -121,7 +125,9 @@ function writeCopy(out: Uint8Array, at: number, offset: number, length: number):
   return to
 }
 
-/** The data of one raw block bytes[start, end). Throws JuteError. */
+/**
+ * Decompresses the raw snappy block in bytes[start, end). Throws JuteError if the block is invalid.
+ */
 export function snappyDecompress(bytes: Uint8Array, start: number, end: number): Uint8Array {
   let at = start
   let length = 0
@@ -224,7 +230,10 @@ export function snappySink(into: ByteSink): ByteSink {
   }
 }
 
-/** The data of a snappy-java stream, one or more blocks at a time. Rejects with JuteError. */
+/**
+ * Decompresses a snappy-java stream. Each read returns the data of one or more blocks, and rejects
+ * with JuteError if the stream is invalid.
+ */
 export function snappySource(from: ByteSource): ByteSource {
   let bytes = new Uint8Array(0)
   let at = 0

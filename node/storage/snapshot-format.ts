@@ -27,11 +27,11 @@ const END_BYTES = [0, 0, 0, 1, 0x2f] as const
 const PLAIN_MIN_BYTES = 10
 /** The size of a seal: `long adler32, ustring "/"`. */
 const SEAL_BYTES = 13
-/** The size of the last zxid and its seal. */
+/** The size of the trailer's last section: the last zxid, followed by a checksum and "/". */
 const LAST_ZXID_BYTES: number = 8 + SEAL_BYTES
 /**
- * The size limit for everything after the tree. The longest trailer has a version 1 digest, which
- * is hexadecimal text.
+ * The size limit for the trailer, which is everything after the tree. A trailer is longest if its
+ * digest has version 1, because that version stores the digest as hexadecimal text.
  */
 const TRAILER_MAX_BYTES = 256
 export const SNAPPY_MAGIC: readonly number[] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0]
@@ -44,7 +44,10 @@ export const GZIP_MAGIC = [0x1f, 0x8b] as const
 export interface DigestPoint {
   readonly zxid: Zxid
   readonly version: number
-  /** The digest as an unsigned 64-bit number, or null for the text digests before version 2. */
+  /**
+   * The digest as an unsigned 64-bit number. It is null if `version` is below 2, because those
+   * versions store the digest as text.
+   */
   readonly treeDigest: bigint | null
 }
 
@@ -59,8 +62,9 @@ export function writeSnapshotHeader(writer: Writer): void {
 }
 
 /**
- * Writes the part of a snapshot after the tree: the sections of `trailer`, with a checksum before
- * and after each. `sum` is the checksum up to the end of the tree.
+ * Writes the part of a snapshot that follows the tree. It starts with a checksum. Then come the
+ * sections of `trailer`, each followed by another checksum. `sum` is the checksum up to the end of
+ * the tree.
  */
 export function writeTrailer(writer: Writer, sum: number, trailer: SnapshotTrailer): void {
   let summed = writer.length
@@ -160,7 +164,7 @@ export class SnapshotParser {
       throw new JuteError(`checksum ${stored.toString(16)} of a tree of ${this.#sum.toString(16)}`)
     }
     if (reader.string() !== '/') throw new JuteError('a seal does not end with "/"')
-    // The next checksum covers this seal as well.
+    // The next checksum also covers the checksum and the "/" that were just read.
     this.#sum = adler32(this.#sum, this.#tail, at, reader.position)
   }
 }

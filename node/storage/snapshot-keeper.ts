@@ -10,9 +10,9 @@ import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
 /**
- * The maximum number of log files that should have to be replayed after the newest snapshot: the
- * file in which the snapshot began, and the next one. Scripts that keep only the newest few
- * snapshots and logs rely on this limit.
+ * A restart should have to replay at most this many log files after the newest snapshot. They are
+ * the file that was in use when the snapshot began, and the next one. Cleanup scripts that keep
+ * only the newest few snapshots and logs rely on this limit.
  */
 const LOGS_PER_SNAPSHOT_MAX = 2
 
@@ -21,26 +21,33 @@ const LOGS_PER_SNAPSHOT_MAX = 2
  * smaller one is written almost instantly.
  */
 const TURN_FROM_BYTES: number = 8 << 20
-/** The longest wait for a turn, so that one member's hanging snapshot can't block the others. */
+/**
+ * The longest time that a member waits for its turn to write a snapshot. The limit keeps one
+ * member's hanging snapshot from blocking the other members.
+ */
 const TURN_WAIT_MAX_MS = 600_000
 
 /**
- * A snapshot is required once the tree has shrunk by this share of its size, and by a minimum
- * number of bytes.
+ * A snapshot is required when the tree has shrunk by this fraction of its size, and also by
+ * `SHRUNK_BYTES`.
  */
 const SHRUNK_PART: number = 1 / 4
 const SHRUNK_BYTES: number = 32 << 20
 
 /**
- * How many times `take` tries to write a snapshot, if it keeps failing because too much data
- * changes meanwhile.
+ * The number of times that `take` tries to write a snapshot. An attempt fails if too much data
+ * changes while the snapshot is being written.
  */
 const ATTEMPTS_MAX = 3
 
-/** Keeps a majority of the voters from writing snapshots at the same time. */
+/**
+ * Lets the members take turns at writing snapshots, so that a majority of the voters isn't busy
+ * with snapshots at the same time.
+ */
 export interface SnapshotTurn {
   /**
-   * Whether this member may write a snapshot now. If not, `startIfNeeded` is called when it may.
+   * Checks whether this member may write a snapshot now. If not, `startIfNeeded` is called later,
+   * when it is this member's turn.
    */
   ask(): boolean
   /** Gives up the turn, because the snapshot has ended or is no longer wanted. */
@@ -64,8 +71,8 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly random: Random
   readonly log: Log
   /**
-   * Returns false while the tree may contain changes that are newer than its zxid. That is the case
-   * after a SNAP, until the member is synchronised.
+   * Returns whether the tree matches its zxid exactly. After a SNAP, the tree may contain newer
+   * changes, so the result is false until the member is synchronised.
    */
   readonly isExact: () => boolean
   /** The snapshot that was loaded at the start, or null if there was none. */
@@ -104,22 +111,25 @@ export class SnapshotKeeper {
   #last: SnapshotFile | null
   #stopped = false
   /**
-   * True if a snapshot must be taken soon. Without one, the next start would have too many
-   * transactions to replay, too many log files to read, or no snapshot at all.
+   * True if a snapshot must be taken soon. Otherwise the next start would have to replay too many
+   * transactions or read too many log files, or it would find no snapshot at all.
    */
   #isRequired: boolean
-  /** True if enough has been logged for a snapshot, which may still be waiting for its turn. */
+  /**
+   * True if the log has grown enough for a new snapshot. The snapshot may still have to wait for
+   * this member's turn to write one.
+   */
   #isDue = false
   /**
-   * Whether the next snapshot shows the tree at a single moment (`isStill`), instead of being
-   * fuzzy. The two kinds fail under different loads, so after one kind fails with `TooManyChanges`,
-   * the other kind is tried.
+   * True if the next snapshot will show the tree at a single moment (`isStill`), and false if it
+   * will be fuzzy. Either kind can fail with `TooManyChanges`, but under different patterns of
+   * writes. So after such a failure, the other kind is tried next.
    */
   #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
   /**
-   * The zxid at which the transaction log was reopened. The next entry starts a new file, although
-   * no snapshot was taken.
+   * The last zxid in the transaction log when the log was reopened after a start or a truncation.
+   * The entry after this zxid begins a new log file, even though no snapshot was taken.
    */
   #reopenedAt: Zxid | undefined = undefined
   /**
@@ -139,7 +149,10 @@ export class SnapshotKeeper {
    * replayed when the process started.
    */
   #txnsSinceLast: number
-  /** The size of the tree at the last `checkSize`, and the largest since a snapshot began. */
+  /**
+   * The size of the tree in bytes. `last` is the size at the last `checkSize`, and `most` is the
+   * largest size since the latest snapshot began.
+   */
   readonly #treeBytes = { last: 0, most: 0 }
 
   constructor(options: SnapshotKeeperOptions) {
@@ -165,19 +178,19 @@ export class SnapshotKeeper {
     return this.#last
   }
 
-  /** Logged transactions that the newest snapshot lacks. */
+  /** The number of logged transactions that aren't in the newest snapshot. */
   get txnsSinceLast(): number {
     return this.#txnsSinceLast
   }
 
   /**
-   * Counts an appended transaction, and starts a snapshot if one is due. For a large tree, the
-   * snapshot waits until the log has grown to the size of the tree. Otherwise a busy member would
-   * write the same znodes again and again. Waiting is cheap, because replaying a log of that size
-   * takes no longer than reading the snapshot.
+   * Counts an appended transaction, and starts a snapshot if one is due. If the tree is large, the
+   * snapshot is put off until the log is as large as the tree. Otherwise a busy member would write
+   * the same znodes again and again. The delay costs little at the next start, because replaying
+   * such a log takes no longer than reading the snapshot.
    *
-   * A new log file is started only when the snapshot is complete. So a snapshot that waits, fails
-   * or is cancelled adds no log file.
+   * A new log file is started only when the snapshot is complete. So no log file is added for a
+   * snapshot that is put off, fails or is cancelled.
    */
   appended(entryBytes: number): void {
     this.#isQuiet = false
@@ -203,10 +216,11 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Schedules a snapshot if the tree has shrunk a lot. Call this regularly. A restarting member
-   * replays the log from the last snapshot, so it needs enough memory for the largest size that the
-   * tree has had since then. Without a new snapshot, the memory limit couldn't be lowered after a
-   * large deletion.
+   * Schedules a snapshot if the tree has shrunk a lot. Call this regularly.
+   *
+   * A restarting member loads the last snapshot and replays the log. So it needs enough memory for
+   * the largest size that the tree has had since that snapshot. After a large deletion, the memory
+   * limit can't be lowered until there is a new snapshot.
    */
   checkSize(): void {
     const { isStandIn, tree } = this.#options.database()
@@ -232,8 +246,8 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Schedules a new snapshot if the log file that is about to be created would be one too many. At
-   * most `LOGS_PER_SNAPSHOT_MAX` log files should be needed after the newest snapshot.
+   * Requires a new snapshot if a restart would have to replay too many log files. Reopening the log
+   * adds a file, which may bring their number above `LOGS_PER_SNAPSHOT_MAX`.
    */
   async #oweForLogs(reopenedAt: Zxid): Promise<void> {
     this.#reopenedAt = undefined
@@ -257,11 +271,16 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Starts a snapshot that is due or required, if it is this member's turn. A snapshot is required
-   * after a start that had much to replay, so that the next start has less. If a change of roles
-   * cancels it, the next role starts it again. A required snapshot waits until `isExact` is true,
-   * because only then can it include a digest. A later start needs that digest to detect missing
-   * transactions after the snapshot.
+   * Starts a snapshot if one is due (`#isDue`) or required (`#isRequired`), and if it is this
+   * member's turn to write one.
+   *
+   * For example, a snapshot is required if the process had to replay many transactions when it
+   * started. The snapshot makes the next start shorter. If a change of roles cancels a required
+   * snapshot, it is started again in the next role.
+   *
+   * A required snapshot waits until the tree matches its zxid exactly (`isExact`), because only
+   * then can the snapshot include a digest. When the member restarts, it needs the digest to detect
+   * missing transactions after the snapshot.
    */
   startIfNeeded(): void {
     const isDue = this.#isDue
@@ -284,8 +303,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Takes a snapshot that shows the tree at one moment, no earlier than this call, so it can be
-   * used without the log. Waits for a snapshot that is being written already.
+   * Takes a snapshot that can be used without the log. The snapshot shows the tree at a single
+   * moment, no earlier than this call. If another snapshot is being written, the method first waits
+   * for that one to end.
    */
   async take(): Promise<SnapshotFile> {
     for (let attempt = 1; ; attempt++) {
@@ -299,8 +319,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Runs `work`, which removes files that are no longer needed. While files are being truncated, it
-   * skips `work` and returns undefined, because the truncation might need the old files.
+   * Runs `work`, which removes files that are no longer needed. During a truncation, this method
+   * skips `work` and returns undefined, because the truncation might need the old files. It does
+   * the same while another removal is running.
    */
   async remove<T>(work: () => Promise<T>): Promise<T | undefined> {
     if (this.#isQuiet || this.#removal !== undefined) return undefined

@@ -17,7 +17,7 @@ export class SnapshotSchedule {
   #txnsLimit = 0
   #bytesLimit = 0
 
-  /** A size of 0 or less KB turns that limit off. */
+  /** If `snapSizeKb` is 0 or less, there is no size limit. */
   constructor(snapCount: number, snapSizeKb: number, random: Random) {
     this.#snapCount = Math.max(SNAP_COUNT_MIN, snapCount)
     this.#snapSizeKb = snapSizeKb

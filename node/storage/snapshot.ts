@@ -40,12 +40,16 @@ interface SnapshotOptions {
   readonly compression: Compression
   readonly timers: Timers
   /**
-   * False while the tree may contain changes that are newer than its zxid. That is the case after a
-   * SNAP, until the transactions of those changes have arrived. If false, the snapshot contains no
-   * digest. Default true.
+   * Whether the tree contains exactly the transactions up to its last zxid. Defaults to true. A
+   * tree that the leader has sent in a SNAP may also contain some later changes. It becomes exact
+   * when the transactions for those changes have arrived. If this option is false, the snapshot
+   * contains no digest.
    */
   readonly exact?: boolean
-  /** See the key in config/keys/storage.ts; default true. */
+  /**
+   * Whether the snapshot includes the zxid of its last transaction (see config/keys/storage.ts).
+   * Defaults to true.
+   */
   readonly serializeLastProcessedZxid?: boolean
   /**
    * If true, the snapshot shows the tree exactly as it was at `startSnapshot`, so it can serve as a
@@ -53,9 +57,10 @@ interface SnapshotOptions {
    */
   readonly isStill?: boolean
   /**
-   * Resolves when every change in the tree is also in the transaction log. The snapshot gets its
-   * final name only then. Otherwise a crash could leave a log that ends before the newest snapshot,
-   * and a start from an older snapshot would find a gap. Leave it out if there is no log.
+   * Resolves when every change in the tree is also in the transaction log. The snapshot file gets
+   * its final name only after that. Otherwise, after a crash, the snapshot could contain
+   * transactions that are missing from the log. A member that later fell back to an older snapshot
+   * would then find a gap in the log. Leave this option out if there is no log.
    */
   readonly untilLogged?: () => Promise<void>
   /**
@@ -81,9 +86,12 @@ export class SnapshotCancelled extends Error {
 }
 
 /**
- * Thrown when the changes during a snapshot wouldn't fit into memory. With `isStill`, the member
- * must keep the old values of changed znodes in memory while it writes. With a fuzzy snapshot, the
- * next start must hold their newer values in memory while it replays the log.
+ * Thrown when so many znodes change during a snapshot that the member would run out of memory.
+ *
+ * - If the option `isStill` is set, the member keeps the old values of changed znodes in memory
+ *   while it writes the snapshot.
+ * - Otherwise the snapshot is fuzzy, and contains some values that are newer than its zxid. These
+ *   values need extra memory at the member's next start, while it replays the log.
  */
 export class TooManyChanges extends SnapshotCancelled {
   override readonly message =
@@ -118,8 +126,9 @@ export interface SnapshotWrite {
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
-  // The old values of changed znodes may use only a third of the spare memory. They are saved in a
-  // buffer that grows by doubling, and are then copied once more into a chunk.
+  // With `isStill`, the old values of changed znodes are saved in a buffer. Limit them to a third
+  // of the spare memory, because they can take up three times their size: the buffer grows by
+  // doubling, and the values are later copied into an output chunk.
   const savedMaxBytes = options.spareBytes && options.spareBytes() / 3
   const tree = new TreeWriter(database, { chunkBytes, isStill, savedMaxBytes })
   const ofNow = isStill === true ? trailerOf(options) : undefined
@@ -185,8 +194,8 @@ async function writeStream(
     if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
     // Build the trailer in the same turn of the event loop as the last chunk, so that no
-    // transaction is applied in between. The trailer's zxid is then exactly the point at which a
-    // replayed tree must match its digest.
+    // transaction is applied in between. This ensures that the trailer's digest matches the tree
+    // after the log has been replayed up to the trailer's zxid.
     if (tree.ended) writeTrailer(tail, sum, trailer())
     await sink.write(chunk)
     if (control.cancelled) throw new SnapshotCancelled()

@@ -13,17 +13,18 @@ export interface VolumeSpace {
 }
 
 /**
- * Returns the free space below which writes are refused. This reserve is kept for what cannot be
- * refused: opening and closing sessions, and transactions that are already in flight.
+ * Returns the amount of free space below which the member refuses writes. This reserve is for
+ * transactions that can't be refused: those that open or close a session, and those that are
+ * already in flight.
  */
 export function writeReserve(sizeBytes: number): number {
   return Math.min(sizeBytes / 16, 128 * MIB)
 }
 
 /**
- * The size of the ballast file, which is removed when other files have filled the disk completely.
- * The freed space lets the member keep logging sessions that open and close. Without a session, a
- * client couldn't even read.
+ * Returns the size of the ballast file, which only exists to reserve space. The member removes it
+ * when other files have filled the disk. With the freed space, the member can still log the opening
+ * and closing of sessions. That matters because a client needs a session even to read.
  */
 export function ballastBytes(sizeBytes: number): number {
   return Math.floor(writeReserve(sizeBytes) / 32)
@@ -31,7 +32,8 @@ export function ballastBytes(sizeBytes: number): number {
 
 /**
  * Returns the space that a snapshot must leave free. A member can serve without a new snapshot, so
- * it purges old files when it reaches this limit.
+ * a snapshot fails rather than use this space. If purging is enabled, the member then purges old
+ * files.
  */
 export function snapshotReserve(sizeBytes: number): number {
   return Math.max(2 * writeReserve(sizeBytes), 16 * MIB)

@@ -26,15 +26,15 @@ type StorageErrorKind =
 export const LOST_LOG_PAGE = 'docs/troubleshooting/startup.md#the-transaction-log-is-missing'
 
 /**
- * Thrown when the disk is damaged or an operation failed. The member must not acknowledge anything
- * that builds on the failed data.
+ * Thrown when the data on disk is damaged or a disk operation has failed. The member must not
+ * acknowledge anything that depends on the affected data.
  */
 export class StorageError extends Error {
   readonly kind: StorageErrorKind
   readonly file: string
   /** Byte offset in `file`; undefined when the error concerns the whole file. */
   readonly offset: number | undefined
-  /** For a log: its last transaction before the damage. */
+  /** If `file` is a transaction log, the zxid of its last transaction before the damage. */
   after: Zxid | undefined
 
   constructor(

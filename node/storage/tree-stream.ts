@@ -1,7 +1,8 @@
 /**
- * The part of a snapshot that a leader also sends as SNAP (disk.md "Snapshot layout",
- * quorum.md "DIFF, TRUNC or SNAP"): sessions, ACL lists, znodes, and a final "/". It is written in
- * chunks while the tree changes, and can be read from chunks of any size.
+ * Writes and parses the part of a snapshot that holds the sessions, the ACL lists, the znodes and a
+ * final "/". A leader sends the same bytes with SNAP (disk.md "Snapshot layout", quorum.md "DIFF,
+ * TRUNC or SNAP"). The writer produces chunks while the tree keeps changing. The parser accepts
+ * chunks of any size.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { counterOf, epochOf, type SessionId, sessionId } from '../../lib/wire/ids.ts'
@@ -41,14 +42,15 @@ interface TreeWriterOptions {
 }
 
 /**
- * Serialises a database that keeps changing. Sessions and ACL lists are taken at construction.
- * Every znode is written as it is when its chunk is made, unless `isStill`. Call `close` at the end
- * or when giving up. Until then, the tree doesn't reuse the ids of deleted znodes.
+ * Serialises a database while it keeps changing. The sessions and ACL lists are captured in the
+ * constructor. Each znode is written in the state that it has when its chunk is produced, unless
+ * `isStill` is set. Call `close` when you are done or give up. Until then, the tree doesn't reuse
+ * the ids of deleted znodes.
  */
 export class TreeWriter {
   /**
-   * The total memory size of the znodes that changed after this writer was created, and were
-   * written with their newer value.
+   * The total memory of the znodes that were created or given a new value after this writer was
+   * created, and that were written in that newer state.
    */
   newerBytes = 0
   readonly #epoch: number
@@ -127,9 +129,9 @@ export class TreeWriter {
     for (let id = ROOT; id !== -1; ) {
       if (still === undefined) this.#writeAsItIs(id)
       else still.visit(writer, id)
-      // Choose the next znode before yielding. While we are paused, the current znode may get a new
-      // first child. That child must be skipped, because the bytes just written for its parent
-      // don't account for it.
+      // Choose the next znode before yielding. While this generator is paused, the current znode
+      // may get a new first child. That child must be skipped, because the current znode has
+      // already been written with a Stat that doesn't count the child.
       id = tree.nextInScan(id)
       if (writer.length < this.#chunkBytes) continue
       yield
@@ -158,7 +160,7 @@ export interface TreeTarget {
   end(): void
 }
 
-/** Fills an empty database. */
+/** Returns a `TreeTarget` that loads the parsed data into `database`, which must be empty. */
 export function databaseTarget(database: Database): TreeTarget {
   return {
     session: (id, timeoutMs) => {
@@ -173,8 +175,8 @@ export function databaseTarget(database: Database): TreeTarget {
 type Step = 'sessionCount' | 'sessions' | 'acls' | 'nodes' | 'end'
 
 /**
- * Parses the stream as it arrives, without allocating a promise or an object per record. Throws
- * JuteError, after which parser and target are unusable.
+ * Parses the stream as it arrives, without allocating a promise or an object per record. It throws
+ * JuteError for malformed input. After that, neither the parser nor its target can be used.
  */
 export class TreeParser {
   readonly #target: TreeTarget
@@ -183,7 +185,10 @@ export class TreeParser {
   #bytes: Uint8Array = new Uint8Array(0)
   #view: DataView = new DataView(this.#bytes.buffer)
   #position = 0
-  /** Length of the incomplete record, and the chunks that have arrived for it. */
+  /**
+   * `#neededBytes` is the full length of the incomplete record. `#pieces` holds the chunks that
+   * have arrived for that record.
+   */
   #neededBytes = 0
   #pieces: Uint8Array[] = []
   #gatheredBytes = 0
@@ -227,8 +232,8 @@ export class TreeParser {
   }
 
   /**
-   * Adds a chunk. Returns false if a long value is still incomplete. Its chunks are then only
-   * collected, because joining them after every chunk would be slow.
+   * Adds a chunk. Returns false if a long value is still incomplete. The chunks of such a value are
+   * collected and joined at the end, because joining them after every chunk would be slow.
    */
   #append(chunk: Uint8Array): boolean {
     const left = this.#bytes.length - this.#position
@@ -258,8 +263,9 @@ export class TreeParser {
   }
 
   /**
-   * Returns a reused buffer. Allocating a new array for each chunk would be slower, because in
-   * total the kernel would have to supply as much fresh memory as the whole tree takes.
+   * Returns a buffer that is reused between chunks. Allocating a new array for each chunk would be
+   * slower. Over a whole stream, the kernel would have to supply as much fresh memory as the tree
+   * itself takes.
    */
   #bufferFor(length: number): Uint8Array {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)
@@ -347,7 +353,10 @@ export class TreeParser {
   }
 }
 
-/** Finds the end of the ACL section; continues where it stopped when bytes were missing. */
+/**
+ * Finds the end of the ACL section. If bytes are still missing, the next `run` continues where the
+ * previous one stopped.
+ */
 class AclWalk {
   readonly #maxField: number
   #walked = 0

@@ -1,9 +1,10 @@
 /**
- * Truncates the history after a zxid, as a leader demands with TRUNC (disk.md "Truncation"). It
- * differs from Apache where Apache loses or resurrects transactions. The files must lead to exactly
- * the target zxid, and nothing is changed before that has been checked. Snapshots that contain
- * newer transactions are removed too (ZOOKEEPER-4837). Files are removed newest first, and every
- * step is made durable.
+ * Truncates the history after a zxid, as a leader demands with TRUNC (disk.md "Truncation").
+ * Apache's implementation can lose or resurrect transactions, so this one differs from it:
+ * - Before changing anything, it checks that the files can reproduce the state at exactly the
+ *   target zxid.
+ * - It also removes snapshots that contain newer transactions (ZOOKEEPER-4837).
+ * - It removes the newest files first, and makes every step durable.
  */
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { listLogs, listSnapshots } from './file-names.ts'
@@ -53,8 +54,9 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
     if (file.zxid <= target) {
       if (!(await maybeValid(disk, file))) continue
       const trailer = await checkSnapshot(disk, compression, file).catch(() => null)
-      // A damaged snapshot is never loaded, so it may stay. Once an intact snapshot turns out to
-      // contain nothing after the target, we can stop, because the same is true of all older ones.
+      // A damaged snapshot is never loaded, so it needn't be removed. Stop at the first intact
+      // snapshot whose changes are all at or before `target`. The same is then true of all older
+      // snapshots.
       if (trailer === null) continue
       if (newestTrace(file, trailer) <= target) break
     }

@@ -81,9 +81,7 @@ interface ScanOptions {
   /** The first zxid to visit. Files that can only hold earlier records aren't opened. */
   readonly from: Zxid
   readonly visit: RecordVisitor
-  /**
-   * If true, records below `from` are visited too, if they are in the first file that is opened.
-   */
+  /** If true, the scan also visits the records before `from` in the first file that it opens. */
   readonly showsEarlier?: boolean
   /**
    * Receives the records with a wrong checksum. Without this callback, such a record is an error.
@@ -95,8 +93,8 @@ interface ScanOptions {
 interface ScanResult {
   readonly stopped: boolean
   /**
-   * The last file, if even its header is incomplete. Nothing in such a file can have been
-   * acknowledged.
+   * The last log file if its header is incomplete, and null otherwise. Such a file can't contain an
+   * acknowledged transaction.
    */
   readonly emptyLastFile: StorageFile | null
   /** Position of an incomplete last record that was skipped, if any. */
@@ -104,10 +102,10 @@ interface ScanResult {
 }
 
 /**
- * Visits the records with zxid >= from in the order of the files (disk.md "End of a log"). A log
- * that is being written can be read up to its last durable record. The visitor must stop there,
- * because the next write may be incomplete. Rejects with StorageError `corrupt` for damage that
- * Apache also treats as fatal, and for bytes after the end of the records.
+ * Visits the records with zxid >= `from`, file by file (disk.md "End of a log"). If the log is
+ * still being written, the visitor must stop at the last durable record, because the next write may
+ * be incomplete. Rejects with StorageError `corrupt` if it finds damage that Apache also treats as
+ * fatal. It also rejects if anything other than zeros follows the last record of a file.
  */
 export function scanLogs(options: ScanOptions): Promise<ScanResult> {
   return new LogScan(options).run()
@@ -159,8 +157,8 @@ export class LogScan {
 }
 
 /**
- * Returns the files that start at `from` or later, and the newest one before them. `files` must be
- * sorted oldest first.
+ * Returns the files that may hold records from the zxid `from` on: the newest file that starts at
+ * or before `from`, and all later files. `files` must be sorted oldest first.
  */
 export function filesFrom(files: readonly StorageFile[], from: Zxid): StorageFile[] {
   const newest = files.findLast(file => file.zxid <= from)
@@ -169,7 +167,10 @@ export function filesFrom(files: readonly StorageFile[], from: Zxid): StorageFil
 
 export type FileEnd = 'end' | 'torn' | 'empty' | 'stopped'
 
-/** Reads one file through a window of bytes that moves forward. */
+/**
+ * Reads one log file from start to end. Only a part of the file, the window, is in memory at a
+ * time.
+ */
 export class FileScan {
   position: number = LOG_HEADER_BYTES
   readonly file: StorageFile
@@ -212,8 +213,8 @@ export class FileScan {
     }
     await this.#load(0, LOG_HEADER_BYTES)
     const magic = this.#view.getInt32(0)
-    // A crash during the first write, which includes the header, leaves a file that never had a
-    // record.
+    // The header is part of the first write to a file. So if a crash left the header incomplete,
+    // the file never held a record.
     if (last && this.#isHeaderTorn() && (await this.#zerosFrom(LOG_HEADER_BYTES))) return 'empty'
     if (magic !== LOG_MAGIC) {
       throw this.#corrupt(0, `log has magic number ${magic}, expected ${LOG_MAGIC}`)
@@ -249,8 +250,8 @@ export class FileScan {
   }
 
   /**
-   * Checks the record in the window and passes it to the visitor. Returns false if the visitor
-   * stops the scan.
+   * Verifies the record at file offset `at`, which must already be in memory, and passes it to the
+   * visitor. Returns false if the visitor stops the scan.
    */
   #take(at: number, length: number): boolean {
     const start = at - this.#base + RECORD_HEAD_BYTES
@@ -274,10 +275,11 @@ export class FileScan {
   }
 
   /**
-   * Handles a record that doesn't end where it should. Either a crash left it incomplete, or it is
-   * complete but its length field is damaged. Mistaking the second case for the first would lose
-   * all later records. We recognise the second case because the checksum matches a shorter entry
-   * that is followed by an end byte.
+   * Handles a record that has no end byte at the position given by its length field. Either a crash
+   * left the record incomplete, or the record is complete but its length field is damaged. We must
+   * tell these cases apart, because all later records would be lost if we mistook damage for a
+   * crash. So we try every shorter length. If one of them matches the checksum and is followed by
+   * an end byte, the length field is damaged.
    */
   async #tornRecord(at: number, limit: number): Promise<FileEnd> {
     if (!this.#holds(at, limit - at)) await this.#load(at, limit - at)
@@ -295,9 +297,9 @@ export class FileScan {
   }
 
   async #endOfRecords(end: 'end' | 'torn', behind: number): Promise<FileEnd> {
-    // If a crash interrupted the last write, only zeros follow it. Any other bytes after the end of
-    // the records were once written and synced, and may have been acknowledged, so they are
-    // reported as corruption.
+    // If a crash has interrupted the last write, the rest of the file contains only zeros. Any
+    // other bytes there must come from writes that were synced, and that may have been
+    // acknowledged. So report such bytes as corruption.
     if (await this.#zerosFrom(behind)) return end
     throw this.#corrupt(this.position, 'the records end here, but more data follows')
   }
@@ -317,7 +319,8 @@ export class FileScan {
 
   async #load(at: number, atLeast: number): Promise<void> {
     const length = Math.min(Math.max(atLeast, this.#chunkBytes), this.#size - at)
-    // Most logs are shorter than a chunk.
+    // Allocate only as much as this read needs, because most log files are shorter than
+    // `#chunkBytes`.
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length)
     const bytes = await this.#disk.read(this.file.path, at, length, this.#buffer)
     if (bytes.length < atLeast) throw this.#corrupt(at, 'log became shorter while it was read')
@@ -332,20 +335,21 @@ export class FileScan {
 }
 
 /**
- * Whether all remaining bytes are zero. It checks four at a time, because most of what a start
- * reads is the padding of logs.
+ * Checks whether all bytes from `start` on are zero. It compares four bytes at a time for speed,
+ * because the zero padding of log files is most of what a member reads at startup.
  */
 function areZeros(bytes: Uint8Array, start: number): boolean {
   let at = start
   for (; at < bytes.length && ((bytes.byteOffset + at) & 3) !== 0; at++) {
     if (bytes[at] !== 0) return false
   }
-  // Return early if no bytes are left. `at` may then not be aligned to four bytes, and an
-  // Int32Array can't be created at such an offset.
+  // If the loop above has reached the end of `bytes`, `at` may not be aligned to four bytes. Return
+  // now, because creating an Int32Array at an unaligned offset would throw.
   if (at >= bytes.length) return true
   const words = new Int32Array(bytes.buffer, bytes.byteOffset + at, (bytes.length - at) >>> 2)
   for (at += words.byteLength; at < bytes.length; at++) if (bytes[at] !== 0) return false
-  // Keep the long loop last. Any code after it would make V8 deoptimise the function on every call.
+  // Keep this loop last, because it runs for a long time. With any code after the loop, V8 would
+  // deoptimise the function on every call.
   for (let i = 0; i < words.length; i++) if (words[i] !== 0) return false
   return true
 }

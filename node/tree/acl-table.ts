@@ -15,8 +15,8 @@ export const OPEN_ACL_ID = -1
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
 /**
- * The longest key that `#keyOf` caches. The cached list isn't counted in any memory budget, so it
- * must stay small.
+ * The maximum length of a key that `#keyOf` caches, together with its ACL list. No memory budget
+ * covers that cache, so the cached entry must stay small.
  */
 const REMEMBERED_KEY_MAX = 4096
 
@@ -30,7 +30,10 @@ interface Entry extends AclTableEntry {
   users: number
 }
 
-/** An entry in the ACL section of a snapshot, which begins with `int count`. */
+/**
+ * Writes one entry of a snapshot's ACL section. The section consists of an `int count` followed by
+ * the entries.
+ */
 export function writeAclEntry(writer: Writer, { id, list }: AclTableEntry): void {
   writer.longFromNumber(id).vector(list, writeAcl)
 }
@@ -94,14 +97,15 @@ export class AclTable {
   }
 
   /**
-   * Records that one more znode of a snapshot uses the ACL with this id, and returns the ACL id to
-   * store in that znode. If the snapshot has no list with this id, the znode gets `LOST_ACL`,
-   * unless the replay of the log repairs it (disk.md "Lost ACLs").
+   * Counts one more znode from a snapshot as using the ACL with this id, and returns the ACL id to
+   * store in that znode. If the snapshot has no ACL with this id, the znode gets `LOST_ACL`.
+   * Replaying the log may still restore the znode's real ACL (disk.md "Lost ACLs").
    */
   acquireStored(id: number): number {
     if (id === OPEN_ACL_ID) return id
-    // Ignore lists that were added after `read`. One of them may have been given the id of a list
-    // that is missing from the snapshot (ZOOKEEPER-4689).
+    // Ignore lists that were added to the table after `read` loaded the snapshot's ACLs. Such a
+    // list may have been given the id of a different list that is missing from the snapshot
+    // (ZOOKEEPER-4689).
     const entry = id < this.#storedBelowId ? this.#byId.get(id) : undefined
     if (entry === undefined) return this.acquire(LOST_ACL)
     entry.users++
@@ -133,8 +137,8 @@ export class AclTable {
   }
 
   /**
-   * Reads the ACL section of a snapshot into an empty table. The users of each list are counted
-   * later, as the znodes are loaded.
+   * Reads the ACL section of a snapshot into an empty table. The znodes that use each ACL are
+   * counted later, as they are loaded.
    */
   read(reader: Reader): void {
     this.#isLoading = true
@@ -182,8 +186,9 @@ export class AclTable {
 }
 
 /**
- * Estimates the memory of a list. Its text is stored twice, in the list and in the key. The total
- * is then doubled, because the JavaScript heap may use only half of the process's memory.
+ * Estimates the memory of an ACL list. The list's text counts twice, because its lookup key holds
+ * the same text. The total is then doubled, because the JavaScript heap may use only half of the
+ * process's memory.
  */
 function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)

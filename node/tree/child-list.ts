@@ -1,7 +1,7 @@
 /**
- * The serialized names of a znode's children. In a tree that has been in use for a while, siblings
- * are scattered over memory, and visiting them all is slow. So the list notes which children come
- * and go, and applies only those changes when it is read again.
+ * Caches the serialized names of a znode's children. In a tree that has been in use for a while,
+ * siblings are scattered across memory, so visiting them all is slow. The list therefore records
+ * which children are added and removed, and applies only those changes when it is next read.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { copyRange, viewOf } from '../../lib/wire/views.ts'
@@ -19,11 +19,14 @@ export interface Records {
  * added and removed children.
  */
 export const CHILD_BYTES = 16
-/** Arrays are allocated this much larger, so that most new children fit in. */
+/**
+ * Arrays are allocated larger than needed by this factor, so that adding a child rarely requires a
+ * new array.
+ */
 const GROWTH: number = 9 / 8
 /**
- * A quick filter for removed children, indexed by the low bits of their ids. A child without a mark
- * here was not removed, which saves a lookup in `#removed` for most children.
+ * A quick filter for removed children, indexed by the low bits of their ids. If a child's entry is
+ * 0, the child wasn't removed. For most children, this saves a lookup in `#removed`.
  */
 const mayBeRemoved = new Uint8Array(4096)
 const FILTER_MASK = mayBeRemoved.length - 1
@@ -50,7 +53,10 @@ export class ChildList {
     for (; id >= 0; id = columns.get(id, Field.next) - 1) this.#sizeBytes += this.#push(id)
   }
 
-  /** The size of the current names, including the changes that are not applied yet. */
+  /**
+   * The serialized size of all children's names. It already reflects the additions and removals
+   * that `names` has yet to apply.
+   */
   get sizeBytes(): number {
     return this.#sizeBytes
   }
@@ -81,15 +87,15 @@ export class ChildList {
     this.#added.add(id)
   }
 
-  /** Notes that a child is removed. Call this while the child still has its record. */
+  /** Records the removal of a child. Call this before the child's record in the tree is freed. */
   remove(id: number): void {
     this.#sizeBytes -= this.#sizeOf(id)
     if (this.#added?.delete(id) !== true) (this.#removed ??= new Set()).add(id)
   }
 
   /**
-   * Returns the current names. A reply that is still being sent is not affected by the update: it
-   * keeps the names that it started with.
+   * Applies the pending additions and removals, and returns the serialized names. A reply that is
+   * still being sent keeps the old names.
    */
   names(account: MemoryAccount): SharedBytes {
     const old = this.#names
@@ -137,8 +143,8 @@ export class ChildList {
   }
 
   /**
-   * Copies the names of all children that weren't removed, one contiguous run at a time. `from` and
-   * `to` may be the same.
+   * Copies the names of the remaining children, and leaves out the removed ones. Adjacent names are
+   * copied in one operation. `from` and `to` may be the same buffer.
    */
   #keepRemaining(from: SharedBytes, to: SharedBytes): void {
     const children = this.#children

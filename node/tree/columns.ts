@@ -16,8 +16,9 @@ export const Field = {
   firstChild: 5,
   next: 6,
   /**
-   * The previous sibling. A first child has no previous sibling, so it uses this word for a count
-   * instead: the number of all descendants of itself and its siblings, negated.
+   * The previous sibling. A first child has no previous sibling, so this word is reused to store a
+   * count, as a negative number. It counts the descendants of the first child and of all its
+   * siblings.
    */
   previous: 7,
   aclId: 8,
@@ -47,11 +48,16 @@ const PAGE_MASK = PAGE_RECORDS - 1
 const SPARE_BYTES: number = 2 << 20
 const MOVES_PER_STEP = 64
 
-/** The value of `parent` for the root. */
+/** The value of the field `parent` in the root's record. */
 export const NO_PARENT = -1
-/** A free record has this value in the word of `parent`, which no other record may have. */
+/**
+ * The value of the field `parent` that marks a record as free. A record that is in use must never
+ * have this value there.
+ */
 const FREE = -2
-/** The word that links the free records of a page. */
+/**
+ * In a free record, the word at this offset holds the id of the next free record in the same page.
+ */
 const NEXT_FREE = 0
 const NO_PAGE: Int32Array = new Int32Array(0)
 
@@ -84,7 +90,10 @@ export class Columns {
     this.#words = words
   }
 
-  /** The number of records in use, including freed ones that can't be reused until a scan ends. */
+  /**
+   * The number of records in use. A record that is freed during a scan still counts until the scan
+   * ends, because it can't be reused before then.
+   */
   get count(): number {
     return this.#count
   }
@@ -93,12 +102,12 @@ export class Columns {
     return this.#count * this.#words * 4
   }
 
-  /** Bytes of used and free records. */
+  /** The memory that all records take, including the free ones. */
   get reservedBytes(): number {
     return this.#touchedCount * this.#words * 4
   }
 
-  /** An upper bound for all ids. */
+  /** A number that is higher than the id of every record. */
   get idLimit(): number {
     return this.#pages.length * PAGE_RECORDS
   }
@@ -143,8 +152,8 @@ export class Columns {
   }
 
   /**
-   * Whether a record has been freed. A scan must check this for the record that its cursor points
-   * to.
+   * Checks whether a record has been freed. Code that scans the records in several steps must check
+   * this when it resumes, because its current record may have been freed between the steps.
    */
   isFree(id: number): boolean {
     return this.get(id, Field.parent) === FREE
@@ -210,9 +219,10 @@ export class Columns {
   }
 
   /**
-   * Moves records from the highest pages into free places in the lowest ones, in steps. `relocate`
-   * is called for a record that should move. If it calls `move`, it must also update all references
-   * to that record. The work stops as soon as a scan begins.
+   * Moves records from the highest pages into free slots in the lowest pages, and yields between
+   * steps. `relocate` is called for each record that should move. To move the record, `relocate`
+   * must call `move` and update all references to the record. Compaction stops as soon as other
+   * code begins to scan the records.
    */
   *compact(relocate: (id: number) => void): Generator<undefined> {
     if (!this.isSparse) return
@@ -270,7 +280,7 @@ export class Columns {
   }
 }
 
-/** Marks znodes by id: one byte each, in an array that grows. */
+/** A set of marked znode ids. It uses one byte per id, in an array that grows as needed. */
 export class Marks {
   #bytes = new Uint8Array(1024)
 

@@ -1,6 +1,6 @@
 /**
- * Moves blocks out of slabs that are mostly free, so that a few small blocks don't keep a whole
- * slab allocated.
+ * Compacts the slabs, the large buffers from which blocks of memory are allocated. Blocks are moved
+ * out of slabs that are mostly free, so that a few small blocks don't keep a whole slab allocated.
  */
 import type { Columns } from './columns.ts'
 import type { Slabs } from './slabs.ts'
@@ -13,10 +13,11 @@ const STEP_BYTES: number = 64 << 10
 const RECORD_BYTES = 16
 
 /**
- * Moves the blocks of sparse slabs, in steps. A block doesn't know which record owns it, so this
- * function has to read all records to find the blocks. `refFields` are the words of a record that
- * refer to a block. Each of them is followed by the block's length. The records may change between
- * two steps.
+ * Moves blocks of memory out of slabs (large buffers) that are mostly free. A block doesn't know
+ * which record refers to it, so this function scans all records. `refFields` lists the fields of a
+ * record that refer to a block. Each of these fields is followed by one that holds the block's
+ * length. The function yields after each step of work, and the caller may change the records
+ * between steps.
  */
 export function* compactSlabs(
   slabs: Slabs,

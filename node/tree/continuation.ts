@@ -6,44 +6,51 @@ import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import type { Database } from './database.ts'
 
 /**
- * How many znodes are compared. A sample is enough, because trees of different ensembles already
- * differ in the first znodes that clients created.
+ * The number of znodes that are compared. A sample is enough, because the trees of two different
+ * ensembles already differ in the first client-created znodes.
  */
 const SAMPLE_COUNT = 1000
 
 /**
- * Whether a new tree is a later state of the former one. Besides yes and no, there are three other
- * results:
+ * Whether a new tree is a later state of the former one. Besides `yes` and `no`, there are three
+ * other results:
  *
- * - behind: the trees have a common history, but a znode of the new tree lacks a committed change
- *   of the former tree.
- * - unclear: the difference could be explained by uncommitted transactions of the former tree.
- * - unrelated: the trees don't contradict each other, but have nothing in common.
+ * - `behind`: the trees have a common history, but the former tree has a committed change to a
+ *   znode that the new tree lacks.
+ * - `unclear`: the trees differ, but uncommitted transactions in the former tree could explain
+ *   that.
+ * - `unrelated`: the trees don't contradict each other, but have nothing in common.
  */
 export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
 
 /**
- * Decides whether an arriving tree can be a later state of the former one. The former tree is
- * needed only in the constructor, which is called when the first znodes of the new tree have
- * arrived.
+ * Decides whether a tree that is being received can be a later state of the tree that it replaces.
+ * Call the constructor once the first znodes of the new tree have arrived. The former tree isn't
+ * needed after that.
  */
 export class TreeComparison {
   readonly next: Database
   readonly #ofOldZnodes: Continuation
   readonly #committed: bigint
   readonly #newest: readonly Witness[]
-  /** The fingerprints and the creation zxids of the former root's children. */
+  /**
+   * `#marks` holds a fingerprint of each top-level znode in the former tree (see `markOf`).
+   * `#czxids` holds the czxids of the same znodes.
+   */
   readonly #marks: BigInt64Array
   readonly #czxids: BigInt64Array
   readonly #hasPersistent: boolean
 
   /**
-   * Transactions of `former` after `committed` may never have been committed. If `committed` is
-   * unknown, we check a sample of the znodes of `next` that were created up to the last zxid of
-   * `former`. Each of them must be the same in both trees, unless a transaction in the last epoch
-   * of `former` may have deleted it. The root's child count proves nothing, because a single
-   * uncommitted create would change it. The result can be `behind` only with `isThorough`, which
-   * reads all of `former`.
+   * `next` is the database that is being received, and `former` is the one that it replaces.
+   * `committed` is the last zxid of `former` that is known to be committed. If it is undefined, any
+   * transaction in the last epoch of `former` may be uncommitted.
+   *
+   * We check a sample of the znodes in `next` that are old enough to be in `former` too. Each must
+   * be the same in both trees, unless an uncommitted transaction may have deleted it from `former`.
+   * We don't compare the root's child count, because a single uncommitted create would change it.
+   *
+   * The result `behind` is possible only if `isThorough` is set. That option reads all of `former`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
@@ -65,10 +72,13 @@ export class TreeComparison {
   }
 
   /**
-   * Compares the top-level znodes. This is needed because all znodes of an unrelated tree from a
-   * later epoch may be newer than the former tree, so that `compareOldZnodes` finds nothing to
-   * compare. If such a tree really is a later state, all former top-level znodes were deleted, and
-   * the root's cversion still counts their creation.
+   * Compares the top-level znodes, to detect a new tree that comes from a later epoch of an
+   * unrelated history. `compareOldZnodes` can miss such a tree, because all its znodes may be newer
+   * than the former tree.
+   *
+   * A real successor of the former tree can look the same, if all former top-level znodes were
+   * deleted. The root's cversion helps to tell the two apart. In a real successor, it still counts
+   * the creation of the deleted znodes.
    */
   #compareRoots(): Continuation {
     const { tree, lastZxid } = this.next
@@ -78,8 +88,9 @@ export class TreeComparison {
     const common = this.#committed < lastZxid ? this.#committed : lastZxid
     let creations = this.#czxids.filter(czxid => czxid <= common).length
     if (creations === 0) return result
-    // Count the creation of a top-level znode only up to the snapshot's zxid. In a fuzzy snapshot,
-    // the root's cversion may not include znodes that were created later.
+    // `creations` is a lower bound for the new root's cversion, which counts the children that were
+    // ever created. Add the newer top-level znodes of the new tree, but only those created up to
+    // the snapshot's zxid. In a fuzzy snapshot, the cversion may not count later ones.
     for (const id of ids) {
       const czxid = tree.long(id, Field.czxid)
       if (czxid > common && czxid <= lastZxid) creations++
@@ -89,8 +100,8 @@ export class TreeComparison {
 }
 
 /**
- * Checks the first znodes of `next`. Each one that was created at or before the last zxid of
- * `former` must also exist in `former`, with the same czxid and ctime.
+ * Checks the first `SAMPLE_COUNT` znodes of `next`. If a znode's czxid is at most the last zxid of
+ * `former`, the znode must also exist in `former`, with the same czxid and ctime.
  */
 function compareOldZnodes(
   next: Database,
@@ -109,8 +120,8 @@ function compareOldZnodes(
     const stat = own === NOT_FOUND ? undefined : former.tree.stat(own)
     if (stat?.czxid === czxid && stat.ctime === ctime) continue
     const above = ancestorOf(former.tree, path)
-    // `former` may lack the znode because the znode was deleted. In that case, `changedAt` is the
-    // latest zxid at which the delete can have happened.
+    // The znode is missing from `former`, or another znode has its path there. It may have been
+    // deleted from `former`. If so, `changedAt` is the latest zxid at which that can have happened.
     const changedAt = zxid(stat?.czxid ?? former.tree.stat(above).pzxid)
     const mayBeVoid =
       committed === undefined
@@ -123,8 +134,8 @@ function compareOldZnodes(
 }
 
 /**
- * Ancestors are compared only if their paths are within this length. In a very deep tree, the paths
- * of all ancestors together could need as much memory as the whole tree.
+ * `newestChanges` leaves out a znode's ancestors if their paths are longer than this. In a very
+ * deep tree, the paths of all ancestors together could need as much memory as the whole tree.
  */
 const ANCESTOR_PATH_MAX = 2048
 
@@ -135,8 +146,9 @@ interface Witness {
 }
 
 /**
- * Returns the client-created znode that has the newest committed change, and its ancestors. These
- * are the best test, because a history that has diverged from this one lacks the newest changes.
+ * Finds the client-created znode with the newest committed change. Returns that znode and its
+ * ancestors. They are the best znodes to compare, because the newest changes are the ones that a
+ * diverged history lacks.
  */
 function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
   const changedAt = (id: number): bigint => {
@@ -160,8 +172,8 @@ function newestChanges(tree: DataTree, committed: bigint): readonly Witness[] {
 }
 
 /**
- * Whether the tree has an older version of this znode. Within one history, a znode's zxids and
- * versions only grow.
+ * Checks whether `tree` has the same znode as the former tree, but in an older state. Within one
+ * history, a znode's zxids and versions only grow.
  */
 function lacks(tree: DataTree, { path, stat: former }: Witness): boolean {
   const id = tree.find(path)
@@ -185,8 +197,9 @@ function isInLastEpoch({ lastZxid }: Database, at: Zxid): boolean {
 }
 
 /**
- * Whether a child of this znode was ever deleted. `cversion` counts the children that were created.
- * The root's `cversion` doesn't include /zookeeper, so we add one for it.
+ * Whether a child of this znode was ever deleted. That is the case if more children were created
+ * than exist now. The stored `cversion` is the number of created children. The root's `cversion`
+ * doesn't count its child /zookeeper, so we add one there.
  */
 function hasLostChild(tree: DataTree, id: number): boolean {
   const created = tree.columns.get(id, Field.cversion) + (id === ROOT ? 1 : 0)
@@ -203,8 +216,8 @@ function topLevel(tree: DataTree): readonly number[] {
 }
 
 /**
- * Returns a 64-bit fingerprint of a znode's path and creation. Fingerprints of two trees are
- * comparable if both use the same `hasher`.
+ * Returns a 64-bit fingerprint of a znode's path and czxid. Fingerprints from two trees can be
+ * compared if both were computed with the same `hasher`.
  */
 function markOf(tree: DataTree, id: number, hasher: DataTree): bigint {
   return tree.long(id, Field.czxid) ^ (BigInt(hasher.pathHash(id, tree)) << 32n)

@@ -130,8 +130,9 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * Creates a znode under `parent`, which must be the parent of its path. The owner is given as two
-   * words. The caller updates the parent's cversion and pzxid (`raiseCversion`).
+   * Creates a znode under `parent`, which must be the parent of the znode's path. The 64-bit owner
+   * is passed as two 32-bit halves. The caller must update the parent's cversion and pzxid
+   * (`raiseCversion`).
    */
   create(
     parent: number,
@@ -189,8 +190,9 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * Replaces a znode's ACL without changing its aversion. The replay of a create does this if the
-   * snapshot already has a later state of the znode (disk.md "Fuzzy snapshots and replay").
+   * Replaces a znode's ACL without changing its aversion. This is needed when a create is replayed
+   * from the log, and the snapshot already has a later state of that znode (disk.md "Fuzzy
+   * snapshots and replay").
    */
   replaceAcl(id: number, acl: readonly Acl[]): void {
     this.#witness?.before(id)
@@ -230,9 +232,9 @@ export class DataTree extends Znodes {
   // -------------------------------------------------------------------------------- snapshots
 
   /**
-   * Begins a scan and returns the root. Freed ids are not reused during a scan, so its cursor stays
-   * valid. `witness` is notified of changes to znodes during the scan. Only one scan at a time may
-   * have a witness.
+   * Begins a scan of the tree, and returns the root's id. The ids of deleted znodes aren't reused
+   * until the scan ends, so the caller can keep its position as an id. `witness` is notified of
+   * changes to znodes during the scan. Only one scan at a time may have a witness.
    */
   beginScan(witness?: ChangeWitness): number {
     if (witness !== undefined) {
@@ -300,7 +302,8 @@ export class DataTree extends Znodes {
   }
 
   protected override relocate(id: number, onMoved: OnMoved): number {
-    // Compute the znode's digest now if it is still pending, because it is queued under the old id.
+    // If the znode's digest is still waiting to be computed, compute it now. The queue of pending
+    // digests refers to the znode by its old id.
     this.digests.of(id)
     const newId = super.relocate(id, onMoved)
     this.#listOf(newId)?.replace(id, newId)
@@ -314,8 +317,9 @@ export class DataTree extends Znodes {
   }
 
   /**
-   * Loads a znode of a snapshot under `parent`. `words` holds the fields of its record from
-   * `Field.czxid` to `Field.owner + 1`. An existing znode with that path is overwritten.
+   * Loads a znode from a snapshot and puts it under `parent`. `words` holds the znode's fields from
+   * `Field.czxid` to `Field.owner + 1`, as 32-bit words. An existing znode with the same path is
+   * overwritten.
    */
   load(
     view: DataView,
@@ -327,8 +331,8 @@ export class DataTree extends Znodes {
     storedAclId: number,
     words: Int32Array,
   ): void {
-    // Acquire the new list before releasing the old one, so that it isn't dropped if both are the
-    // same.
+    // Acquire the new ACL before releasing the old one. If both are the same ACL, releasing it
+    // first could remove it from the table.
     const aclId = this.acls.acquireStored(storedAclId)
     const hash = this.hashOf(view, pathStart, pathLength)
     let id = this.findHashed(hash, view, pathStart, pathLength)
@@ -357,7 +361,8 @@ export class DataTree extends Znodes {
     const page = this.columns.page(id)
     const base = this.columns.base(id)
     page[base + Field.aclId] = this.acls.acquire(acl)
-    // The three zxids are neighbours in a record, and so are the two times.
+    // The fields czxid, mzxid and pzxid are stored next to each other, so one loop sets them all.
+    // The same is true of ctime and mtime.
     for (let at = base + Field.czxid; at <= base + Field.pzxid; at += 2) {
       page[at] = this.#zxidHigh
       page[at + 1] = this.#zxidLow

@@ -70,9 +70,9 @@ export class Database {
   }
 
   /**
-   * Returns an empty placeholder that reports this database's zxids and znode count. It takes this
-   * database's place while a new tree is built in the freed memory. The placeholder must never be
-   * changed, served or written to disk.
+   * Returns an empty placeholder that reports this database's zxids and znode count. The member
+   * uses the placeholder after it has discarded this database to make room for a new tree. The
+   * placeholder must never be changed, served or written to disk.
    */
   standIn(): Database {
     const standIn = new Database(this.tree.options)
@@ -92,8 +92,9 @@ export class Database {
   }
 
   /**
-   * Does one short step of compaction, which frees unused memory. Znodes may get other ids. Returns
-   * false at the end of a pass; `isWasteful` then says whether another pass is due.
+   * Does one short step of compaction, which frees unused memory. The ids of znodes may change.
+   * Returns true if more steps follow, and false when the compaction has finished. After that,
+   * `isWasteful` says whether to compact again.
    */
   compact(onMoved?: OnMoved): boolean {
     this.#onMoved = onMoved
@@ -110,8 +111,9 @@ export class Database {
   }
 
   /**
-   * Applies a transaction, which is the only way to change anything. Returns `ok`, or the reason
-   * why an operation didn't match the tree, which can happen in a replay over a fuzzy snapshot.
+   * Applies a transaction. This is the only way to change the database's content. Returns `ok`, or
+   * an error code if an operation doesn't match the state of the tree. Such a mismatch can happen
+   * when the log is replayed over a fuzzy snapshot.
    */
   apply(txn: Txn, applied?: Applied): ErrorCode {
     if (this.#standsFor !== undefined) failInvariant('a stand-in is never changed')
@@ -198,8 +200,9 @@ export class Database {
         : body.parentCVersion
     const existing = tree.findBytes(view, pathStart, pathLength)
     if (existing !== NOT_FOUND) {
-      // This is a replay over a fuzzy snapshot, which already has the znode in a later state
-      // (ZOOKEEPER-1269). The snapshot's parent may still be from before the create, so update it.
+      // The znode already exists, because we are replaying the log over a fuzzy snapshot that
+      // contains a later state of it (ZOOKEEPER-1269). The snapshot may still contain the parent as
+      // it was before this create, so update the parent.
       tree.replaceAcl(existing, body.acl)
       tree.raiseCversion(parent, cversion)
       return report(applied, body, existing, ErrorCode.nodeExists)
@@ -207,7 +210,7 @@ export class Database {
     const [ownerHigh, ownerLow] = ownerWords(body, txn.clientId)
     const node = tree.create(parent, body.znode, body.acl, ownerHigh, ownerLow)
     tree.raiseCversion(parent, cversion)
-    // The path is decoded only if quotas need it.
+    // Reading `body.path` decodes the path into a string, so do it only if quotas may be affected.
     if (!tree.quotas.isEmpty || isSystem(view, pathStart, pathLength)) {
       tree.quotas.created(body.path, Math.max(0, dataLength))
     }
@@ -231,8 +234,9 @@ export class Database {
     }
     const acl = tree.acl(node)
     const dataLength = Math.max(0, tree.columns.get(node, Field.dataLength))
-    // Replay over a fuzzy snapshot may find a child that is created later in the log. The child is
-    // deleted with its parent, and the log creates it again where it belongs.
+    // During a replay over a fuzzy snapshot, the znode may already have a child that the log
+    // creates only later. Delete the child too. The replay creates it again when it reaches that
+    // transaction.
     if (tree.childCount(node) > 0) {
       for (const name of tree.childNames(node)) this.#deleteNode(txn, `${path}/${name}`)
       // Encode the path again, because deleting the children has overwritten the buffer.

@@ -10,8 +10,8 @@ import { DIGEST_VERSION, type Txn, type TxnDigest } from '../../lib/wire/records
 import type { Database } from './database.ts'
 
 /**
- * The zxid from which this member's tree must match the leader's. It includes the digest that the
- * tree must have at that zxid, if the digest is known.
+ * The point at which this member's tree must start to match the leader's. It consists of a zxid
+ * and, if known, the digest that the tree must have at that zxid.
  */
 export interface ExactPoint {
   readonly zxid: Zxid
@@ -23,32 +23,38 @@ const COMPARED_EVERY = 128
 
 export class DigestCheck {
   mismatches = 0
-  /** False while the leader sends no digests. */
+  /**
+   * True once the tree has been compared with a digest. It stays false as long as the leader sends
+   * no digests.
+   */
   hasCompared = false
   readonly #database: Database
   readonly #enabled: boolean
   readonly #log: Log
   /**
-   * The point that the replay still has to reach. Before it, a tree from a fuzzy snapshot can't
-   * match the digests, so nothing is compared.
+   * The point from which the tree must match the leader's, or null once the replay of the log has
+   * reached that point. Nothing is compared earlier, because a tree from a fuzzy snapshot may
+   * already contain later changes.
    */
   #awaited: ExactPoint | null
   /**
-   * True if it is unknown from which zxid the tree must match the leader's. Mismatches are then
-   * ignored until the first digest matches.
+   * True if we don't know at which zxid the tree starts to match the leader's. Mismatches are then
+   * ignored until a digest matches for the first time.
    */
   #isFuzzy: boolean
   /**
-   * The leader's digest after the newest transaction. It is null if the leader sent no digest in a
-   * version that we know, or if the tree was already compared with it.
+   * The digest that the leader's tree had after the newest transaction. It is null once our tree
+   * has been compared with it. It is also null if the transaction has no digest, or has one in an
+   * unknown format version.
    */
   #expected: TxnDigest | null = null
   #uncompared = 0
 
   /**
-   * `point` comes from the loaded snapshot, and is null if the tree must already match the
-   * leader's. After a SNAP, the zxid of `point` is 0, because the received tree already contains
-   * changes from some later transactions.
+   * `point` comes from the loaded snapshot, and says from which zxid the tree must match the
+   * leader's. If it is null, the tree must match already. After a SNAP, its zxid is 0, which means
+   * unknown: the received tree may already contain changes from later transactions, and we don't
+   * know how many.
    */
   constructor(database: Database, point: ExactPoint | null, log: Log) {
     this.#isFuzzy = point?.zxid === 0n && database.lastZxid > 0n
@@ -67,7 +73,8 @@ export class DigestCheck {
   after({ zxid, body, digest }: Txn): boolean {
     if (!this.#enabled) return true
     if (this.#awaited !== null) return this.#checkExactPoint(zxid)
-    // A refused write has no digest and changes nothing, so the digest before it is still valid.
+    // An error transaction has no digest and changes nothing, so the previous transaction's digest
+    // is still valid.
     if (body.type === OpCode.error) return true
     this.#expected = digest?.version === DIGEST_VERSION ? digest : null
     if (!this.#isFuzzy && ++this.#uncompared < COMPARED_EVERY) return true
@@ -89,7 +96,10 @@ export class DigestCheck {
     return this.#compareWith(expected)
   }
 
-  /** Finishes the check at the end of the log. */
+  /**
+   * Call this when the whole log has been replayed. It makes the last comparison, and warns if the
+   * log ended before the point from which the tree must match the leader's.
+   */
   end(): void {
     this.compare()
     if (!this.#enabled || this.#awaited === null) return
@@ -138,7 +148,10 @@ export class DigestLog {
     return [...this.#recorded]
   }
 
-  /** Called after each transaction; the digest is read only when an entry is due. */
+  /**
+   * Call this after each transaction. It reads the tree's digest only at the zxids that are
+   * recorded.
+   */
   after(zxid: Zxid, tree: { readonly digest: bigint }): void {
     if (lowWord(zxid) % EVERY !== 0) return
     if (this.#recorded.length >= KEEP_MAX) this.#recorded.shift()

@@ -34,8 +34,8 @@ export function crcUpdate(crc: number, view: DataView, start: number, end: numbe
   for (; at + 8 <= end; at += 8) {
     const first = crc ^ view.getInt32(at, true)
     const second = view.getInt32(at + 4, true)
-    // The terms that don't depend on the previous step come first, so that the CPU can overlap the
-    // steps.
+    // The table lookups that don't depend on the previous iteration come first, so that the CPU can
+    // overlap the iterations.
     crc =
       tables[768 + (second & 0xff)]! ^
       tables[512 + ((second >>> 8) & 0xff)]! ^
@@ -57,7 +57,8 @@ export function crcUpdate(crc: number, view: DataView, start: number, end: numbe
 /** Like `crcUpdate`, for the four bytes of a word, high byte first. */
 export function crcUpdateWord(crc: number, word: number): number {
   const tables = TABLES
-  // `crcUpdate` combines four bytes low byte first; here they come in the opposite order.
+  // `crcUpdate` reads its words with the low byte first. This word has the high byte first, so its
+  // bytes are looked up in the opposite order.
   return (
     tables[768 + ((crc ^ (word >>> 24)) & 0xff)]! ^
     tables[512 + (((crc >>> 8) ^ (word >>> 16)) & 0xff)]! ^
@@ -86,7 +87,7 @@ export function crcValue(crc: number): number {
   return ~crc >>> 0
 }
 
-/** A sum of unsigned 32-bit numbers that wraps at 64 bits, without a bigint per step. */
+/** A sum of unsigned 32-bit numbers, modulo 2^64. It avoids creating a bigint for each addition. */
 export class DigestSum {
   #high = 0
   #low = 0
@@ -122,7 +123,10 @@ export class DigestSum {
   }
 }
 
-/** The digest covers these fields of the Stat, which are neighbours in the columns. */
+/**
+ * The digest covers the Stat fields from czxid to ephemeralOwner. The tree stores these fields next
+ * to each other, as `WORDS` 32-bit words that begin at `FIRST`.
+ */
 const FIRST = Field.czxid
 const WORDS = Field.owner + 2 - Field.czxid
 const SYSTEM = viewOf(utf8Bytes('/zookeeper/'))
@@ -137,7 +141,7 @@ export function nodeDigest(znodes: Znodes, id: number, crc32?: Crc32): number {
   return digestWithWords(znodes, id, columns.page(id), columns.base(id) + FIRST, crc32)
 }
 
-/** Like `nodeDigest`, but with the Stat that begins with the czxid at words[base]. */
+/** Like `nodeDigest`, but reads the Stat from `words`, where its czxid is at `words[base]`. */
 export function digestWithWords(
   { columns, slabs }: Znodes,
   id: number,
@@ -164,20 +168,23 @@ export function digestWithWords(
 }
 
 /**
- * The input for computing a znode's digest when the tree doesn't hold the data: either the znode
- * isn't in the tree yet, or the tree has a different value for it.
+ * The data of a znode, for computing its digest without reading the tree. This is used if the znode
+ * isn't in the tree yet, or if the tree holds a different value for it.
  */
 interface Undigested {
-  /** The range of the path. */
+  /** Holds the znode's path, in the `length` bytes that begin at `start`. */
   readonly view: DataView
   readonly start: number
   readonly length: number
-  /** The range of the value. */
+  /** Holds the znode's value, which begins at `dataStart`. */
   readonly data: DataView
   readonly dataStart: number
   /** The length of the value, or -1 for null. */
   readonly dataLength: number
-  /** The words of its record from czxid to the owner begin at words[base]. */
+  /**
+   * Holds the znode's Stat fields from czxid to owner, in the order of `Field`. They begin at
+   * `words[base]`.
+   */
   readonly words: Int32Array
   readonly base: number
 }
@@ -227,8 +234,9 @@ export function isSystem(view: DataView, start: number, length: number): boolean
 }
 
 /**
- * The maximum number of changed znodes that may be waiting for their digest to be computed. While a
- * tree is being loaded, this limit makes the digest be computed in small batches.
+ * The maximum number of changed znodes whose digest has not been computed yet. When the limit is
+ * reached, all of their digests are computed. So a tree that is being loaded gets its digests in
+ * small batches.
  */
 const WAITING_MAX = 1024
 
@@ -247,13 +255,16 @@ interface DigestOptions {
 export class TreeDigest {
   readonly #znodes: Znodes
   readonly #options: DigestOptions
-  /** The sum, without the changed znodes that are waiting to be digested. */
+  /**
+   * The sum of the znodes' digests. It leaves out the changed znodes whose digest has yet to be
+   * computed.
+   */
   readonly #sum = new DigestSum()
   readonly #waiting = new Int32Array(WAITING_MAX)
   #count = 0
   /**
-   * Marks the znodes whose digest is pending. A znode that is deleted meanwhile loses its mark, but
-   * stays in `#waiting`.
+   * The znodes whose digest has yet to be computed. `#waiting` lists the same znodes, but may also
+   * list some that have since been deleted.
    */
   readonly #marks = new Marks()
 
@@ -283,7 +294,9 @@ export class TreeDigest {
     else this.#sum.subtract(this.#znodes.columns.get(id, Field.digest) >>> 0)
   }
 
-  /** The znode's share of the sum, unsigned 32 bits. */
+  /**
+   * Returns the znode's own digest, which is one summand of the sum, as an unsigned 32-bit number.
+   */
   of(id: number): number {
     if (this.#marks.has(id)) this.#take(id)
     return this.#znodes.columns.get(id, Field.digest) >>> 0

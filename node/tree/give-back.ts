@@ -1,7 +1,7 @@
 /**
  * Frees the memory of a large array at once, and leaves the array empty. Otherwise the garbage
  * collector would free the memory much later, or never if the member is idle. Resizable
- * ArrayBuffers would free it too, but V8 reads them two to four times as slowly.
+ * ArrayBuffers can also release memory, but reading them is two to four times slower in V8.
  */
 export function giveBack({ buffer }: Uint8Array | Int32Array): void {
   // The `zk` command may run on Node.js 20, which can't free a buffer on demand. There we leave the

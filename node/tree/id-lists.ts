@@ -62,8 +62,8 @@ export class IdList {
   }
 
   /**
-   * Iterates over the ids. If the list changes meanwhile, a znode may be skipped, but each id is
-   * valid when it is yielded.
+   * Iterates over the ids. If the list changes during the iteration, a znode may be skipped. Each
+   * id is still valid at the time when it is yielded.
    */
   [Symbol.iterator](): Iterator<number> {
     return this.#ids[Symbol.iterator]()

@@ -17,11 +17,14 @@ const MOST = 0.8
 
 export interface Subtree {
   readonly path: string
-  /** Its share of the tree's memory, from 0 to 1. */
+  /** The subtree's share of the tree's memory, from 0 to 1. */
   readonly part: number
 }
 
-/** Runs the search in steps, between which the tree may change. */
+/**
+ * Finds the subtree that uses the most memory. The generator yields at intervals, and the tree may
+ * change while it is paused.
+ */
 export function* largestSubtree(tree: DataTree): Generator<string, Subtree> {
   const { acls, columns } = tree
   const stepBytes = tree.footprintBytes / SAMPLES

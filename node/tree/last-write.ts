@@ -1,6 +1,6 @@
 /**
- * Tells which transactions are changes that clients made to znodes. A history is worth protecting
- * only if it contains such changes.
+ * Recognises the transactions in which a client changed znodes. If a member's history has no such
+ * transaction, it needs no protection against being lost.
  */
 import { fromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -13,8 +13,8 @@ import type { DataTree } from './data-tree.ts'
 export const SYSTEM_ZNODES = 4
 
 /**
- * Whether a transaction is a client's change. Ending sessions and removing containers don't count,
- * because members do that by themselves in any history.
+ * Checks whether a transaction is a change that a client made to znodes. closeSession and
+ * deleteContainer don't count, because members also issue those on their own.
  */
 export function isWrite(body: TxnBody): boolean {
   switch (body.type) {

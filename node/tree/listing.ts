@@ -1,8 +1,9 @@
 /**
- * The names of a set of znodes, for a reply that is too long to be held in memory. A listing keeps
- * one bit for each znode, and writes the names when the client is ready for them. The reply still
- * shows the state at the time of the request, because a name is copied before its znode is deleted
- * or moved. The names may be written in any order, because the protocol doesn't define one.
+ * Streams the names of a set of znodes, for a reply that is too long to be held in memory. A
+ * listing keeps one bit for each znode, and writes the names when the client is ready for them. If
+ * a znode is about to be deleted or moved, its name is copied first. So the reply still shows the
+ * state at the time of the request. The names may be written in any order, because the protocol
+ * doesn't define one.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -17,12 +18,12 @@ export class Listing implements Stream {
   readonly #nameAt: number
   /** The znodes whose names are not written yet. */
   readonly #bits: Int32Array
-  /** The first word of `#bits` that may be non-zero. */
+  /** The index of the first element of `#bits` that may be non-zero. */
   #word = 0
   #leftBytes = 0
   /**
-   * The copied names of znodes that were deleted or moved, and the rest of a name that was only
-   * partly written. These are sent first.
+   * Bytes that are sent before any of the names in `#bits`. They include the names of znodes that
+   * were deleted or got a new id, and the rest of a name that was only partly written.
    */
   readonly #copied = new ByteStream()
 

@@ -8,12 +8,12 @@ import { IdList, type Places } from './id-lists.ts'
 export const OwnerKind = { persistent: 0, ephemeral: 1, container: 2, ttl: 3 } as const
 export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]
 
-/** Upper word of the container marker 0x8000000000000000; the lower one is 0. */
+/** The upper 32 bits of 0x8000000000000000, the ephemeralOwner that marks a container. */
 const CONTAINER_HIGH: number = 0x80000000 | 0
 const TTL_HIGH = 0xff000000 | 0
 /**
- * The mask for recognising the owner value of a TTL znode. It includes the two bytes that
- * distinguish such a value from a session id issued by the server with id 255.
+ * The mask for recognising the ephemeralOwner of a TTL znode. It covers three bytes, because the
+ * first byte alone would also match the session ids that server 255 issues.
  */
 const TTL_HIGH_MASK = ~0xff
 
@@ -24,8 +24,8 @@ export interface OwnerRules {
   /** The setting zookeeper.extendedTypesEnabled, which enables TTL znodes. */
   readonly extendedTypes: boolean
   /**
-   * The setting zookeeper.emulate353TTLNodes. If true, owners in the format of 3.5.3 also count as
-   * TTLs.
+   * The setting zookeeper.emulate353TTLNodes. If true, an ephemeralOwner in the TTL format of
+   * ZooKeeper 3.5.3 also marks a TTL znode.
    */
   readonly emulate353: boolean
 }
@@ -40,22 +40,23 @@ export function ownerKind(high: number, low: number, rules: OwnerRules): OwnerKi
 }
 
 /**
- * Whether an owner marks a TTL znode, even if TTLs are switched off. Session ids issued by the
- * server with id 255 begin with the same byte as a TTL marker. They differ in the next two bytes,
- * which are zero in a marker and hold part of a timestamp in a session id.
+ * Checks whether an ephemeralOwner value marks a TTL znode, even if TTLs are switched off. A TTL
+ * marker begins with the same byte as the session ids that server 255 issues. The next two bytes
+ * tell them apart: they are zero in a marker, and hold part of a timestamp in a session id.
  */
 export function isTtlMarker(owner: bigint): boolean {
   return (highWord(owner) & TTL_HIGH_MASK) === TTL_HIGH
 }
 
 /**
- * Returns the upper word of a TTL znode's owner. The lower word holds the lower 32 bits of the TTL.
+ * Returns the upper 32 bits of a TTL znode's ephemeralOwner. They hold the TTL marker and the top 8
+ * bits of the 40-bit TTL. The rest of the TTL goes into the lower 32 bits.
  */
 export function ttlOwnerHigh(ttlMs: number): number {
   return TTL_HIGH | (Math.floor(ttlMs / 0x100000000) & 0xff)
 }
 
-/** The two words of the owner of a new znode. */
+/** Returns the ephemeralOwner to store for a new znode, as its upper and lower 32 bits. */
 export function ownerWords(txn: CreateTxn, session: SessionId): readonly [number, number] {
   if (txn.type === OpCode.createContainer) return [CONTAINER_HIGH, 0]
   if (txn.type === OpCode.createTtl) return [ttlOwnerHigh(txn.ttlMs), txn.ttlMs | 0]

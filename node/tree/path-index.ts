@@ -23,15 +23,15 @@ const SPLITS_AT_WORDS: number = 32 << 10
 const SHRINKS_FROM_WORDS = 1024
 /** The shared placeholder for a segment without entries. It is never written. */
 const EMPTY: Int32Array = new Int32Array(2 * SEGMENT_START)
-/** Most lookups end within this many words of their first slot. */
+/** Most lookups end within this many 32-bit words of the slot at which they start. */
 const SEARCHED_WORDS = 14
 const LONG_PATH_BYTES = 48
 
 export class PathIndex {
   /**
-   * The segments. Each slot is a pair of words: a hash, and id + 1 (0 if the slot is empty). With
-   * the stored hash, a lookup can skip other znodes without reading their records, which in a large
-   * tree would each be a cache miss.
+   * The segments of the hash table. Each slot is a pair of 32-bit words: the hash of a path, and
+   * the znode's id + 1 (0 if the slot is empty). The stored hash lets a lookup skip other znodes
+   * without reading their records. In a large tree, each such read would be a cache miss.
    */
   readonly #slots: Int32Array[] = [EMPTY]
   readonly #counts: number[] = [0]
@@ -52,10 +52,10 @@ export class PathIndex {
   }
 
   /**
-   * Prefetches the slots for the first `count` hashes. In a large index, each search would
-   * otherwise wait for main memory, but a processor can overlap many such loads if they follow each
-   * other directly. This method overwrites `hashes` with the loaded values, because V8 would
-   * optimise away a load whose value isn't used.
+   * Loads the slots for the first `count` hashes into the processor's cache. In a large index, each
+   * lookup would otherwise wait for main memory. When the loads directly follow each other, the
+   * processor can wait for several at once. This method overwrites `hashes` with the loaded values,
+   * because V8 would optimise away a load whose value isn't used.
    */
   warm(hashes: Int32Array, count: number): void {
     for (let i = 0; i < count; i++) {
@@ -156,7 +156,8 @@ function staggered(segment: number): number {
 }
 
 /**
- * Returns the slot at which the search for a hash begins. The search ends at the first empty slot.
+ * Returns the slot at which a lookup of this hash begins. The lookup continues until it finds the
+ * entry or an empty slot.
  */
 export function firstSlot(slots: Int32Array, hash: number): number {
   return (hash << 1) & (slots.length - 1)
@@ -174,10 +175,10 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 }
 
 /**
- * Hash of a range of bytes. `seed` is drawn per process, so that clients cannot choose names that
- * collide. Each word is mixed completely. If we used only one multiplication per word, a client
- * could flip the highest bit of one word and cancel the effect with the next word. That would
- * produce collisions for every seed.
+ * Returns the hash of a range of bytes. Each process chooses a random `seed`, so that clients
+ * cannot pick names that collide. Every 32-bit word goes through the full `mixed` function. With
+ * only one multiplication per word, a client could flip the highest bit of one word and cancel the
+ * effect with the next word. That would produce collisions for every seed.
  */
 export function hashBytes(view: DataView, start: number, length: number, seed: number): number {
   const end = start + length
@@ -193,7 +194,10 @@ export function hashBytes(view: DataView, start: number, length: number, seed: n
   return mixed(hash ^ last)
 }
 
-/** Hashes blocks of 16 bytes in four independent chains, which a processor computes in parallel. */
+/**
+ * Hashes blocks of 16 bytes. Each of the four words in a block goes into a separate running hash,
+ * so that the processor can compute all four in parallel.
+ */
 function hashBlocks(view: DataView, start: number, end: number, seed: number): number {
   let a = seed | 0
   let b = mixed(a + 1)

@@ -39,10 +39,10 @@ export class Quotas {
   readonly #replaceData: (id: number, data: Uint8Array) => void
   readonly #subjects = new Set<string>()
   /**
-   * A cache of the sizes of subtrees that have been counted before. Each time a quota's statistics
-   * znode is created, its subtree is counted, and one multi can do that thousands of times. Without
-   * this cache, such a multi would block all members, and would block them again whenever they
-   * replay their logs.
+   * A cache of the sizes of subtrees. Whenever a quota's statistics znode is created, the znodes in
+   * the quota's subtree must be counted. A single multi can make that happen thousands of times.
+   * Without the cache, such a multi would block all members, and would block them again whenever
+   * they replay their logs.
    */
   readonly #sizes = new Map<string, Size>()
   #sizesCharacters = 0
@@ -62,7 +62,8 @@ export class Quotas {
   }
 
   /**
-   * The memory for the paths of the subtrees, which are copies with up to two bytes per character.
+   * The memory that is used for the paths of the subtrees with a quota. This class keeps its own
+   * copy of each path, with up to two bytes per character.
    */
   get footprintBytes(): number {
     return 2 * this.#subjectsCharacters
@@ -72,7 +73,10 @@ export class Quotas {
     return this.#subjects
   }
 
-  /** The longest path with a quota at or above `path`; undefined when there is none. */
+  /**
+   * Returns the nearest znode path that has a quota, starting at `path` and going up through its
+   * ancestors. Returns undefined if none of them has a quota.
+   */
   subjectOf(path: string): string | undefined {
     if (this.#subjects.size === 0) return undefined
     let at = path
@@ -117,8 +121,7 @@ export class Quotas {
   }
 
   /**
-   * Runs after a snapshot has been loaded. It registers every path with a limits znode, and counts
-   * its usage again.
+   * Finds all quotas, and counts the usage of each again. Called after a snapshot has been loaded.
    */
   rebuild(): void {
     this.#subjects.clear()
@@ -135,8 +138,9 @@ export class Quotas {
   }
 
   /**
-   * Returns the limit that a change would exceed, based on the committed usage, or undefined if
-   * there is none. Returns `'unreadable'` if the limits can't be parsed.
+   * Returns the quota limit that a change would exceed, or undefined if the change stays within the
+   * limits. The check uses the subtree's committed usage. Returns `'unreadable'` if the limits
+   * can't be parsed.
    */
   excess(
     subject: string,
@@ -155,8 +159,8 @@ export class Quotas {
         : over(subject, 'count', countHardLimit, limits.count, usage.count + countDifference)
     if (count?.hard === true || bytesDifference === 0) return count
     const bytes = over(subject, 'bytes', byteHardLimit, limits.bytes, usage.bytes + bytesDifference)
-    // If the hard limit for bytes is exceeded, report that limit. Otherwise an exceeded soft limit
-    // for the znode count would hide it.
+    // If the hard limit for bytes is exceeded, report that limit. Reporting an exceeded soft limit
+    // for the znode count instead would hide it from the caller.
     return bytes?.hard === true ? bytes : (count ?? bytes)
   }
 

@@ -1,4 +1,7 @@
-/** Writes the parts of a znode into replies, straight from the columns and slabs. */
+/**
+ * Writes the parts of a znode into replies. It copies them straight from the tree's storage
+ * (`columns.ts` and `slabs.ts`).
+ */
 import { STAT_BYTES } from '../../lib/wire/records/data.ts'
 import { isSameRange } from '../../lib/wire/views.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
@@ -69,8 +72,8 @@ export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): 
 }
 
 /**
- * Writes the names of the children as a vector of strings. It stops shortly after `mostBytes`, and
- * returns a listing of the remaining names, if there are any.
+ * Writes the names of the children as a vector of strings. It stops once it has written at least
+ * `mostBytes`. If names remain, it returns a `Listing` that writes them later.
  */
 export function writeChildNames(
   tree: DataTree,

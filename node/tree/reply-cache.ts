@@ -1,7 +1,8 @@
 /**
- * Large values and lists of children that are read repeatedly, serialized once for all readers
- * (docs/internals/tree.md "Shared replies"). The cache holds neither Stats nor permissions, and
- * `Znodes` reports every change to it. Replies that aren't in the cache are written from the tree.
+ * Caches large values and child lists that are read repeatedly, so that each is serialized once for
+ * all readers (docs/internals/tree.md "Shared replies"). The cache holds neither Stats nor
+ * permissions. `Znodes` tells the cache about every change. Replies that aren't in the cache are
+ * written from the tree.
  */
 import { CHILD_BYTES, ChildList, type Records } from './child-list.ts'
 import { Field } from './columns.ts'
@@ -22,7 +23,7 @@ export const UNUSED_MAX_MS = 120_000
 const ENTRIES_MAX = 8192
 /** An eviction shrinks the cache to this share of its limits, so that evictions are rare. */
 const KEPT_PART: number = 3 / 4
-/** The memory of an entry's objects. */
+/** The memory that one entry's JavaScript objects are assumed to take. */
 const ENTRY_BYTES = 1024
 
 /**
@@ -33,7 +34,10 @@ const ENTRY_BYTES = 1024
 interface Entry {
   readonly table: Map<number, Entry>
   readonly id: number
-  /** The memory that the entry counts for, in addition to its `SharedBytes`. */
+  /**
+   * The memory that the cache reserves for this entry. The size of the entry's `SharedBytes` is
+   * counted separately.
+   */
   reservedBytes: number
   usedAtMs: number
   value: SharedBytes | undefined
@@ -45,7 +49,7 @@ export class ReplyCache {
   readonly #account: MemoryAccount = { bytes: 0 }
   readonly #values = new Map<number, Entry>()
   readonly #lists = new Map<number, Entry>()
-  /** The part of the account that is reserved for entries that are not filled yet. */
+  /** The bytes in `#account` that are reserved for entries that have no data yet. */
   #unfilledBytes = 0
   #maxBytes = 0
   #nowMs = 0
@@ -97,8 +101,8 @@ export class ReplyCache {
   }
 
   /**
-   * Returns the cached names of a znode's children, without their count. As with `value`, retain or
-   * copy the result before the tree or the cache is used again.
+   * Returns the cached names of a znode's children. The bytes don't include the number of names. As
+   * with `value`, retain or copy the result before the tree or the cache is used again.
    */
   childNames(id: number): SharedBytes | undefined {
     const count = this.#tree.columns.get(id, Field.childCount)
@@ -126,7 +130,7 @@ export class ReplyCache {
     this.#listToUpdate(parent)?.add(id)
   }
 
-  /** Called when a znode is about to be deleted or to get a new id. */
+  /** Called just before a znode is deleted or is given a new id. */
   beforeIdEnds(parent: number, id: number): void {
     this.valueChanged(id)
     if (this.#lists.size > 0) this.#evict(this.#lists.get(id))
@@ -161,8 +165,8 @@ export class ReplyCache {
   }
 
   /**
-   * Updates the memory accounted to an entry. Call this just before it is filled, updated or
-   * evicted.
+   * Updates how much memory is reserved for an entry. Call this just before the entry is filled,
+   * updated or evicted.
    */
   #recount(entry: Entry, reservedBytes: number): void {
     if (!isFilled(entry)) this.#unfilledBytes -= entry.reservedBytes

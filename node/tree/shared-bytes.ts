@@ -4,18 +4,19 @@ import type { Writer } from '../../lib/wire/writer.ts'
 import { giveBack } from './give-back.ts'
 import type { Stream } from './streams.ts'
 
-/** The sum of the memory that shared replies use. */
+/** The total memory that a group of `SharedBytes` objects uses. */
 export interface MemoryAccount {
   bytes: number
 }
 
 /**
- * Reference-counted bytes. Their memory is counted once, for as long as the cache, a queued reply
- * or a socket uses them. The reference count starts at 1, for the code that creates the object.
+ * Bytes with a reference count. Their size is counted once in a `MemoryAccount`, for as long as the
+ * reply cache, a queued reply or a socket uses them. The code that creates the object holds the
+ * first reference.
  */
 export class SharedBytes {
   readonly bytes: Uint8Array
-  /** The part of `bytes` that is filled. */
+  /** The number of bytes that are filled, counted from the start of `bytes`. */
   length = 0
   readonly #account: MemoryAccount
   #users = 1
@@ -57,9 +58,15 @@ export class SharedBytes {
   }
 }
 
-/** The position of one reader in shared bytes. */
+/**
+ * A stream that reads from a `SharedBytes`. Each reader has its own stream, and so its own
+ * position.
+ */
 export class SharedStream implements Stream {
-  /** Always 0, because the cache already counts this memory once for all readers. */
+  /**
+   * Always 0. The memory of a `SharedBytes` is counted once in its `MemoryAccount`, and not again
+   * for each stream.
+   */
   readonly heldBytes = 0
   readonly shared: SharedBytes
   #at = 0

@@ -20,8 +20,8 @@ const SLABS_MAX = 1 << (32 - SLAB_UNIT_BITS)
 const EXACT_UNITS = 256
 const CLASSES = EXACT_UNITS + 1 + 8 * 24
 /**
- * The offsets of the words that a slab keeps for each size class: its first free block, and the
- * previous and next slab with free blocks of that size.
+ * A slab keeps three numbers for each size class, and these are their offsets. The numbers are the
+ * slab's first free block of that size, and the previous and next slab that have such free blocks.
  */
 const FIRST = 0
 const PREVIOUS = 1
@@ -29,8 +29,9 @@ const NEXT = 2
 const WORDS = 3
 
 /**
- * Free blocks aren't worth compacting until they take more memory than this. The threshold is
- * larger than one slab, because the slab that new blocks come from is never compacted.
+ * Compaction isn't worthwhile until the free blocks take more memory than this. The value is larger
+ * than one slab, because the free blocks in the current slab don't help: that slab is never
+ * compacted.
  */
 const SPARE_BYTES: number = 6 << 20
 
@@ -38,13 +39,14 @@ const SPARE_BYTES: number = 6 << 20
 export const NO_BLOCK = 0
 
 /**
- * Stores the bytes of paths and values in a few large arrays, without an object per block, so
- * that the garbage collector does not walk a million znodes.
+ * Stores the bytes of paths and values as blocks in a few large arrays, called slabs. A block isn't
+ * an object, so the garbage collector doesn't have to visit a million znodes.
  *
- * Each slab keeps its free blocks in lists by size. A slab without used blocks is released as a
- * whole, because values that grow over weeks would otherwise leave free blocks of all their former
- * sizes behind. If a few blocks keep slabs in use, `compaction.ts` moves them. A block larger than
- * a quarter of a slab gets an array of its own.
+ * Each slab keeps its free blocks in lists by size. A free block can only be reused for the same
+ * size, so values that grow over weeks leave unusable blocks behind. To get that memory back, a
+ * slab without used blocks is released as a whole. If only a few blocks keep a slab in use,
+ * `compaction.ts` moves those blocks. A block larger than a quarter of a slab gets an array of its
+ * own.
  */
 export class Slabs {
   readonly #slabs: (Uint8Array | undefined)[] = []
@@ -61,10 +63,11 @@ export class Slabs {
   #retiredCount = 0
   readonly #freeSlots: number[] = []
   /**
-   * For each size class, the first slab in the chain of slabs with free blocks, stored as slot + 1.
+   * For each size class, the first slab in the linked list of slabs that have free blocks of that
+   * size. The value is the slab's index (its slot) plus 1, so that 0 means none.
    */
   readonly #slabWith = new Int32Array(CLASSES)
-  /** The slab that new blocks are cut from, and the first unit not yet handed out. */
+  /** New blocks are cut from the slab `#current`, starting at the offset `#nextUnit`. */
   #current = -1
   #nextUnit = 0
   /** The size of the `#current` slab, in units. */
@@ -108,7 +111,7 @@ export class Slabs {
     return ref
   }
 
-  /** Allocates a block, and copies the range into it. */
+  /** Copies `length` bytes of `from` into a new block, and returns the block's reference. */
   store(from: DataView, start: number, length: number): number {
     const ref = this.allocate(length)
     this.write(ref, from, start, length)
@@ -120,7 +123,7 @@ export class Slabs {
       copyRange(this.bytes(ref), this.view(ref), this.offset(ref), from, start, length)
   }
 
-  /** Whether the block begins with the bytes of the range. */
+  /** Checks whether the block `ref` begins with the bytes view[start, start + length). */
   holds(ref: number, view: DataView, start: number, length: number): boolean {
     return isSameRange(this.view(ref), this.offset(ref), view, start, length)
   }
@@ -151,8 +154,9 @@ export class Slabs {
 
   /**
    * Retires the least used slabs, which means that no new blocks are allocated in them. The caller
-   * must then move their blocks. A slab is released only when its last block has been moved, so the
-   * copies need extra memory meanwhile. That is limited to a sixteenth of all blocks.
+   * must then move the blocks out of those slabs. Moving needs extra memory, because a slab is
+   * released only after its last block has been moved. So the blocks to be moved are limited to a
+   * sixteenth of all used bytes, or to the size of one slab if that is more.
    */
   retireSparsest(): void {
     const share = (slot: number): number => this.#usedUnits[slot]! / this.#touchedUnits[slot]!
@@ -174,7 +178,7 @@ export class Slabs {
     return ref !== NO_BLOCK && this.#isRetired[ref >>> SLAB_UNIT_BITS] === true
   }
 
-  /** Copies a block of a retired slab, frees it, and returns the copy. */
+  /** Moves a block out of a slab that compaction is emptying. Returns the block's new reference. */
   move(ref: number, length: number): number {
     const copy = this.store(this.view(ref), this.offset(ref), length)
     this.free(ref, length)
@@ -194,7 +198,7 @@ export class Slabs {
     return this.#slabs[ref >>> SLAB_UNIT_BITS]!
   }
 
-  /** A view of `bytes(ref)`. */
+  /** Returns a DataView of the array that `bytes(ref)` returns. */
   view(ref: number): DataView {
     return this.#views[ref >>> SLAB_UNIT_BITS]!
   }
@@ -226,7 +230,10 @@ export class Slabs {
     if (first === NO_BLOCK) this.#link(slot, at)
   }
 
-  /** Puts a slab first in the chain for a size, now that it has free blocks of that size. */
+  /**
+   * Adds a slab to the front of the list of slabs that have free blocks of one size. Called when
+   * the slab gets its first free block of that size.
+   */
   #link(slot: number, at: number): void {
     const lists = this.#lists[slot]!
     const next = this.#slabWith[at / WORDS]!
@@ -329,7 +336,8 @@ export function blockBytes(length: number): number {
 }
 
 /**
- * Units that a block of `length` bytes occupies: exact up to 1 KiB, then at most an eighth more.
+ * Returns how many 4-byte units a block of `length` bytes occupies. Above 1 KiB, the size is
+ * rounded up by at most an eighth.
  */
 function unitsFor(length: number): number {
   const units = (length + 3) >>> UNIT_SHIFT

@@ -11,7 +11,10 @@ import type { DataTree } from './data-tree.ts'
 import type { Slabs } from './slabs.ts'
 import { NOT_FOUND, type Znodes } from './znodes.ts'
 
-/** Words of a record from czxid to the owner, in the order of StatPersisted. */
+/**
+ * The positions of a znode's 32-bit words, in the order in which StatPersisted stores them. A
+ * 64-bit field takes two words.
+ */
 const PERSISTED = [
   Field.czxid,
   Field.czxid + 1,
@@ -61,7 +64,10 @@ export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): v
   writer.length = at
 }
 
-/** Copies a block to `at`, and returns the position after it. */
+/**
+ * Copies the bytes that `ref` points to in `slabs` to position `at` of the writer. Returns the
+ * position after them.
+ */
 function copyBlock(slabs: Slabs, writer: Writer, at: number, ref: number, length: number): number {
   if (length <= 0) return at
   copyRange(writer.bytes, writer.view, at, slabs.view(ref), slabs.offset(ref), length)
@@ -70,7 +76,10 @@ function copyBlock(slabs: Slabs, writer: Writer, at: number, ref: number, length
 
 const words = new Int32Array(PERSISTED.length)
 
-/** Loads a record that is complete in the reader. Throws JuteError if its parent is missing. */
+/**
+ * Loads one znode into the tree. The reader must hold the znode's whole record. Throws JuteError if
+ * the znode's parent is missing.
+ */
 export function readSnapshotNode(tree: DataTree, reader: Reader): void {
   const pathLength = reader.range()
   const pathStart = reader.rangeStart

@@ -11,18 +11,21 @@ const SAVED_START_BYTES = 4096
  */
 export class StillScan {
   /**
-   * True if too many znodes have changed between two calls of `takeSaved` to save all their
-   * records. The scan's result is then unusable.
+   * True if too many znodes changed between two calls of `takeSaved`, so that their saved old
+   * records exceeded the size limit. The scan's result is then unusable.
    */
   hasOverflowed = false
   readonly #znodes: Znodes
   readonly #savedMaxBytes: number
   /**
-   * Marks the znodes that the scan must skip: those already written or saved, and those created
-   * after it began.
+   * The znodes that the scan must skip, because they were already written or saved, or were created
+   * after the scan began.
    */
   readonly #done = new Marks()
-  /** Saved records, parents before their children. */
+  /**
+   * The old records of the znodes that changed before the scan reached them. Parents come before
+   * their children.
+   */
   readonly #saved = new Writer(SAVED_START_BYTES)
 
   constructor(znodes: Znodes, savedMaxBytes: number = Number.POSITIVE_INFINITY) {
@@ -62,8 +65,8 @@ export class StillScan {
   }
 
   /**
-   * Writes what was saved since the last call. Call this before the scan continues, and at its
-   * end.
+   * Writes the records that were saved since the last call. Call this each time before the scan
+   * continues, and once more when the scan ends.
    */
   takeSaved(writer: Writer): void {
     writer.raw(this.#saved.bytes, 0, this.#saved.length)

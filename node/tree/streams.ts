@@ -1,7 +1,7 @@
 /**
- * Parts of replies that stay in the tree until their client is ready for them. A stream still shows
- * the state at the time of its request, because the tree tells it to copy any data that is about to
- * change.
+ * A stream is a part of a reply whose data stays in the tree until the client is ready to receive
+ * it. A stream still delivers the state from the time of its request, because the tree tells it to
+ * copy any data that is about to change.
  */
 import { Ring } from '../../lib/base/ring.ts'
 import { Writer } from '../../lib/wire/writer.ts'
@@ -12,15 +12,15 @@ export interface Stream {
   readonly leftBytes: number
   /** The memory that the stream needs in addition to the tree. */
   readonly heldBytes: number
-  /** Appends its next bytes, which must be no more than `leftBytes`. */
+  /** Appends the stream's next `count` bytes to `out`. `count` must not exceed `leftBytes`. */
   writeTo(out: Writer, count: number): void
   /** Releases the stream. Call this exactly once. */
   close(): void
 }
 
 /**
- * Something that reads from a znode. `keep` copies what it still needs, and returns the size of the
- * copy.
+ * A reader of znodes that must be told before a znode changes. `keep` copies the data of that znode
+ * that the reader still needs, and returns the size of the copy.
  */
 interface Keeper {
   keep(id: number): number
@@ -29,7 +29,7 @@ interface Keeper {
 /** The open streams of one tree. */
 export class Streams {
   readonly listings: Set<Keeper> = new Set()
-  /** The values that are being streamed, by the id of their znode. */
+  /** The readers of znode values that are being streamed, keyed by the znode's id. */
   readonly values: Map<number, Keeper> = new Map()
   /**
    * Called with the size of each copy as soon as the copy is made, because a single transaction can
@@ -46,7 +46,10 @@ export class Streams {
     if (value !== undefined) this.onCopied(value.keep(id))
   }
 
-  /** Called when a znode is about to be deleted or to get a new id. */
+  /**
+   * Lets the streams copy what they still need from a znode. It is called before the znode is
+   * deleted or gets a new id.
+   */
   beforeIdEnds(id: number): void {
     this.beforeValueChanges(id)
     if (this.listings.size === 0) return

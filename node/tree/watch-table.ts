@@ -1,6 +1,7 @@
 /**
- * One of the two tables of client.md "Watch tables": path -> connection -> modes. Like znodes,
- * watches are records in typed arrays: clients can set millions of them.
+ * One of the two watch tables (client.md "Watch tables"). It maps path -> connection -> modes.
+ * Clients can set millions of watches, so watches are stored like znodes, as records in typed
+ * arrays.
  */
 
 import { parentLength } from '../../lib/wire/path-bytes.ts'
@@ -17,8 +18,9 @@ export interface Watcher {
   /** Sends one whole notification frame. The bytes are copied before the call returns. */
   notify(frame: Uint8Array, length: number): void
   /**
-   * Whether the connection is open and this ACL lets it read. addWatch doesn't check any ACL, so
-   * without this check, events would reveal the paths of protected znodes (CVE-2024-23944).
+   * Checks whether the connection is open and `acl` gives it read permission. addWatch doesn't
+   * check any ACL, so without this check, events would reveal the paths of protected znodes
+   * (CVE-2024-23944).
    */
   mayRead(acl: readonly Acl[]): boolean
 }
@@ -45,8 +47,8 @@ const Watch = {
 } as const
 
 /**
- * The most memory that a watch needs in addition to its path, for two records and their index
- * entries.
+ * An upper bound for the memory of one watch, not counting the bytes of its path. It covers two
+ * records (for the watch and for the path) and their index entries.
  */
 export const WATCH_BYTES = 112
 
@@ -71,12 +73,15 @@ interface Holder {
    * whole when the connection ends.
    */
   index: PathIndex | undefined
-  /** The memory of its watches, counted as if no other connection watched the same paths. */
+  /**
+   * The memory that the connection's watches need, counted as if no other connection watched the
+   * same paths.
+   */
   bytes: number
   isLeaving: boolean
   /**
-   * The sequence number of the last `collect` call that found this connection. It keeps one call
-   * from adding the connection twice.
+   * The sequence number of the last `collect` call that found this connection. `collect` checks
+   * this number so that it doesn't add the connection twice.
    */
   foundIn: number
 }
@@ -97,16 +102,20 @@ export class WatchTable {
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
   /**
-   * How many recursive watches there are for each path length. `collect` doesn't look up an
-   * ancestor if no recursive watch has a path of that length.
+   * The number of recursive watches for each path length. `collect` doesn't look up an ancestor of
+   * a changed path if the count for the ancestor's length is 0.
    */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
-  /** The size of all holders' indexes. */
+  /** The total size of the indexes of all connections. */
   #indexBytes = 0
   #watcherCount = 0
   #collections = 0
   #recursive = 0
-  /** The memory of all watches, and of those that are being removed (sums of `Holder.bytes`). */
+  /**
+   * `#allBytes` is the memory of all watches, counted as if no two connections watched the same
+   * path. `#leavingBytes` is the part of it that belongs to connections whose watches are being
+   * removed.
+   */
   #allBytes = 0
   #leavingBytes = 0
 
@@ -143,7 +152,7 @@ export class WatchTable {
     return this.#allBytes
   }
 
-  /** The part of `heldBytes` that one connection causes. */
+  /** Returns one connection's share of `heldBytes`. */
   bytesOf(watcher: Watcher): number {
     return this.#share(this.#holderOf.get(watcher)?.bytes ?? 0)
   }
@@ -152,7 +161,7 @@ export class WatchTable {
     return bytes === 0 ? 0 : Math.ceil(bytes * Math.min(1, this.footprintBytes / this.#allBytes))
   }
 
-  /** Registrations of one connection. */
+  /** Returns the number of paths that one connection watches. */
   countOf(watcher: Watcher): number {
     return this.#holderOf.get(watcher)?.count ?? 0
   }
@@ -175,7 +184,10 @@ export class WatchTable {
     return id === NONE ? 0 : this.#watches.get(id, Watch.modes)
   }
 
-  /** Removes modes from a registration, and ignores those that it doesn't have. */
+  /**
+   * Removes `modes` from the connection's watch on `path`. Modes that the watch doesn't have are
+   * ignored.
+   */
   remove(path: AnyPath, watcher: Watcher, modes: number): void {
     const id = this.#find(path, watcher)
     if (id !== NONE) this.#removeModes(id, modes)
@@ -306,7 +318,10 @@ export class WatchTable {
     return NONE
   }
 
-  /** Returns the index key of a path. Keys are unique, because `mixed` is reversible. */
+  /**
+   * Returns the key of a path in a connection's index. No two paths get the same key, because the
+   * hash function `mixed` maps different inputs to different outputs.
+   */
   #keyOf(pathId: number): number {
     return mixed(pathId ^ this.#hashSeed)
   }
@@ -348,8 +363,9 @@ export class WatchTable {
   }
 
   /**
-   * Adds a watch. It looks up each page only once, because this method and `#removeModes` take most
-   * of the time when many clients reconnect.
+   * Adds a watch. This method and `#removeModes` take most of the time when many clients reconnect.
+   * So it looks up the typed array (page) that holds a record only once, instead of once for each
+   * field.
    */
   #addWatch(pathId: number, holder: Holder, mode: number): void {
     const watches = this.#watches

@@ -19,8 +19,8 @@ export const ROOT = 0
  */
 const MOVED_CHILDREN_MAX = 50_000
 /**
- * The average memory of a znode in the index and in lists, in addition to its record, path and
- * value.
+ * The average memory that a znode takes up in the path index and in lists of znodes. This is in
+ * addition to the memory for its record, path and value.
  */
 const INDEXED_BYTES = 24
 
@@ -34,9 +34,9 @@ export function znodeBytes(pathLength: number, dataLength: number): number {
 export type OnMoved = (id: number, newId: number, hash: number) => void
 
 /**
- * The records of znodes and their links: by path through the index, and from parent to children.
- * An id is valid until its znode is unlinked, or until the next step of `compact`. This class knows
- * nothing of versions, ACLs or digests.
+ * Stores the records of znodes. A znode can be found by its path through an index, or from its
+ * parent through a list of children. A znode's id is valid until the znode is unlinked, or until
+ * the next step of `compact`. This class knows nothing of versions, ACLs or digests.
  */
 export class Znodes {
   readonly columns: Columns = new Columns()
@@ -59,7 +59,10 @@ export class Znodes {
     this.#hashSeed = hashSeed
   }
 
-  /** The number of znodes, with the root counted once. */
+  /**
+   * The number of znodes, including the root. Apache's count is higher by one, because Apache
+   * counts the root twice.
+   */
   get nodeCount(): number {
     return this.#count
   }
@@ -75,14 +78,17 @@ export class Znodes {
   }
 
   /**
-   * Memory that the znodes need. It depends only on their number and sizes, so all members compute
-   * the same.
+   * The memory that the znodes need. It depends only on their number and sizes, so all members
+   * compute the same value.
    */
   get footprintBytes(): number {
     return this.#count * (ZNODE_WORDS * 4 + INDEXED_BYTES) + this.slabs.usedBytes
   }
 
-  /** The part of `footprintBytes` that one znode has, without the rounding of its blocks. */
+  /**
+   * Returns roughly how much one znode contributes to `footprintBytes`. The difference is that
+   * `footprintBytes` rounds paths and values up to whole memory blocks, and this method doesn't.
+   */
   footprintOf(id: number): number {
     const dataBytes = Math.max(0, this.columns.get(id, Field.dataLength))
     return ZNODE_WORDS * 4 + INDEXED_BYTES + this.columns.get(id, Field.pathLength) + dataBytes
@@ -159,8 +165,8 @@ export class Znodes {
   }
 
   /**
-   * The path of a znode, '' for the root. A path may be a megabyte long, so searches use `maxBytes`
-   * to read only its start.
+   * Returns the path of a znode, or '' for the root. A path may be a megabyte long, so code that
+   * searches the tree passes `maxBytes` to read only the beginning.
    */
   path(id: number, maxBytes: number = Number.MAX_SAFE_INTEGER): string {
     const length = Math.min(this.columns.get(id, Field.pathLength), maxBytes)
@@ -276,7 +282,8 @@ export class Znodes {
     this.#approximateBytes += length
     this.#encodingBytes += length - javaLength(view, start, length)
     if (parent === NO_PARENT) return id
-    // The newest child comes first. Links hold id + 1, so that 0 can mean no znode.
+    // Put the new znode at the front of its parent's list of children. The fields that link this
+    // list store id + 1, so that 0 can mean "no znode".
     const parentPage = columns.page(parent)
     const parentBase = columns.base(parent)
     const first = parentPage[parentBase + Field.firstChild]!
@@ -306,8 +313,9 @@ export class Znodes {
     else columns.set(parent, Field.firstChild, next)
     if (next > 0) columns.set(next - 1, Field.previous, previous)
     columns.set(parent, Field.childCount, columns.get(parent, Field.childCount) - 1)
-    // The cursor of a scan may point to this record, and must be able to move on from it. So leave
-    // `next` as it is, and store the parent in `firstChild`, which is no longer needed.
+    // A running scan may be positioned at this znode, and needs its next sibling and its parent to
+    // continue. So leave `next` as it is, and store the parent's id in `firstChild`, which is no
+    // longer needed.
     columns.set(id, Field.firstChild, parent)
     const pathLength = columns.get(id, Field.pathLength)
     const dataLength = Math.max(0, columns.get(id, Field.dataLength))
@@ -341,7 +349,7 @@ export class Znodes {
     this.#approximateBytes += size - before
   }
 
-  /** Moves a znode other than the root to a lower id, and returns the new id. */
+  /** Gives a znode a new, lower id, and returns that id. The znode must not be the root. */
   protected relocate(id: number, onMoved: OnMoved): number {
     const { columns } = this
     this.streams.beforeIdEnds(id)

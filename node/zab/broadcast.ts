@@ -22,15 +22,15 @@ export class Broadcast {
   #ownDurable: Zxid
   #isDiskQuick = false
   /**
-   * The zxid that `#hasAcked` checks. It is passed in a field, because passing it through a closure
-   * would allocate for each ack.
+   * The zxid that `#hasAcked` checks. It is kept in a field to avoid allocating a new closure for
+   * each ack.
    */
   #asked: Zxid
   /** The links of all followers. Each is also in one of the next two lists. */
   #followers: readonly LinkId[] = []
   /**
-   * The followers that need a COMMIT for every transaction, and those that need only the last
-   * COMMIT when several transactions are committed together.
+   * The followers in `#eachCommit` need a COMMIT for every transaction. Those in `#lastCommit` need
+   * only the last COMMIT when several transactions are committed together.
    */
   #eachCommit: readonly LinkId[] = []
   #lastCommit: readonly LinkId[] = []
@@ -60,11 +60,14 @@ export class Broadcast {
   }
 
   /**
-   * Whether the members that acknowledge proposals form a quorum. Two kinds of voters do not
-   * acknowledge proposals. The first are observers that an uncommitted reconfig turns into voters.
-   * The second are voters that may only observe in this epoch, because they have promised a later
-   * epoch to another leader. Both kinds acknowledge NEWLEADER, so in a new epoch they can help to
-   * commit the open proposals.
+   * Whether the members that acknowledge proposals form a quorum. Two kinds of voters are connected
+   * as observers, and so don't acknowledge proposals:
+   * - observers that are becoming voters through a reconfig that isn't committed yet
+   * - voters that may only observe in this epoch, because they have accepted a later epoch from
+   *   another leader
+   *
+   * Both kinds do acknowledge NEWLEADER. So if a new epoch begins, they can help to commit the
+   * outstanding proposals.
    */
   get canCommit(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => {
@@ -110,8 +113,8 @@ export class Broadcast {
   }
 
   /**
-   * Returns the zxid of the last entry. If the entries can't be proposed, it ends the role and
-   * returns undefined.
+   * Returns the zxid of the last entry. If the entries can't be proposed, the leader steps down and
+   * the result is undefined.
    */
   #lastOf(entries: readonly Entry[]): Zxid | undefined {
     let last = this.#lastProposed
@@ -134,7 +137,7 @@ export class Broadcast {
     this.#deferred.onTick()
   }
 
-  /** Handles the timer that checks for late commits. */
+  /** Handles the timer that detects slow commits (see `DeferredProposals`). */
   onAlarm(): void {
     this.#deferred.onAlarm()
   }
@@ -154,8 +157,9 @@ export class Broadcast {
   }
 
   /**
-   * Reports an ack to the latency metrics. Only one proposal in every `ackTimedEvery` is sampled.
-   * The member `by` has just acknowledged the proposals after `before`, up to `zxid`.
+   * Reports an ack to the latency metrics. The member `by` had acknowledged the proposals up to
+   * `before`, and has now acknowledged those up to `zxid`. Only one out of every `ackTimedEvery`
+   * proposals is measured.
    */
   #time(by: PeerId, before: Zxid, zxid: Zxid): void {
     const { history, options } = this.#core
@@ -163,14 +167,16 @@ export class Broadcast {
     const timed = (zxid - BigInt(counterOf(zxid) % options.ackTimedEvery)) as Zxid
     if (counterOf(timed) === 0 || timed <= before || timed <= history.delivered) return
     const index = history.indexAfter((timed - 1n) as Zxid)
-    // The sampled zxid may lie between two epochs, in which case there is no proposal to report.
+    // `timed` was calculated by rounding `zxid` down, so it may lie in the gap between the
+    // proposals of two epochs. In that case there is no proposal to report.
     if (index < history.count) this.#core.emit({ do: 'acked', by, entry: history.at(index) })
   }
 
   /**
-   * Commits proposals in zxid order. It stops at the first one that lacks a quorum in the current
-   * configuration, or in a proposed one. Call this method after every ack. Also call it when a
-   * learner's earlier acks begin to count, and when the quorum becomes smaller.
+   * Commits proposals in zxid order, and stops at the first one that lacks a quorum. During a
+   * reconfig, a proposal needs a quorum in both the current and the proposed configuration. Call
+   * this method after every ack. Also call it when a learner's earlier acks begin to count, and
+   * when the quorum becomes smaller.
    */
   commit(): void {
     const { history } = this.#core
@@ -204,7 +210,7 @@ export class Broadcast {
     return isQuorumOfAll(this.#core.members.rules, this.#hasAcked) ? acked : held
   }
 
-  /** Commits transactions together; none of them is a reconfig. */
+  /** Commits all open proposals up to `upTo` in one batch. None of them may be a reconfig. */
   #commitRun(upTo: Zxid): void {
     const core = this.#core
     const entries = core.history.deliverTo(upTo)

@@ -1,8 +1,9 @@
 /**
- * Decides which members an election passes over, meaning that it doesn't vote for them, because
- * they have just failed to lead (decision 18). A member is passed over only while another voter can
- * get a quorum. This also lasts only for a limited time, because that member may be the only
- * reachable one with the newest history.
+ * Decides which members to pass over in an election, which means not to vote for them. A member is
+ * passed over if it has just failed as a leader
+ * (docs/internals/decisions/0018-a-healthy-majority-serves.md). This applies only as long as
+ * another voter can get a quorum. It also ends after a time limit, because the member may be the
+ * only reachable one with the newest history.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -11,8 +12,8 @@ import { isQuorumOfAll } from './quorum.ts'
 export class Candidates {
   readonly #core: Core
   /**
-   * For each member that was heard in this election, the candidates that it refuses to vote for
-   * (`Stance.passesOver`).
+   * Maps each member that has been heard from in this election to the candidates that it refuses to
+   * vote for (`Stance.passesOver`).
    */
   readonly #objections = new Map<PeerId, number>()
   #passedOver: readonly PeerId[] = []
@@ -24,8 +25,8 @@ export class Candidates {
   }
 
   /**
-   * The members that this member won't vote for because it has itself seen them fail to lead. They
-   * are encoded as a bit mask for `Stance.passesOver`.
+   * The members that this member won't vote for because it has itself seen them fail as leaders.
+   * The list is encoded as a bit mask, which is sent to the other members as `Stance.passesOver`.
    */
   get ownObjections(): number {
     const own = this.#passedOver.filter(id => this.#core.failedLeaders.has(id))
@@ -36,7 +37,10 @@ export class Candidates {
     return this.#passedOver.includes(id)
   }
 
-  /** Whether the member is passed over, and the other voters are a quorum even without its vote. */
+  /**
+   * Returns true if this election skips the member `id` as a candidate, and the other voters form a
+   * quorum without its vote.
+   */
   isDispensable(id: PeerId): boolean {
     return this.#dispensable.includes(id)
   }
@@ -45,18 +49,21 @@ export class Candidates {
     this.#objections.set(from, objections)
   }
 
-  /** Recomputes which members are passed over, and returns whether that list has changed. */
+  /**
+   * Recomputes the list of members that this member won't vote for. Returns whether the list has
+   * changed.
+   */
   review(takesPart: (id: PeerId) => boolean): boolean {
     const { disk, failedLeaders, members, options } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
       isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
-    // Also skip a candidate that so many other voters reject that it can't get a quorum. Voting for
-    // it would only block the election.
+    // Also skip a candidate if it can't get a quorum because too many other voters reject it.
+    // Voting for that candidate would only block the election.
     const isBlocked = (candidate: PeerId): boolean =>
       !isQuorum(id => ((this.#objections.get(id) ?? 0) & this.#bitOf(candidate)) === 0)
-    // A member that has lost its disk passes no candidate over. Such a member waits to hear from
-    // every voter before it votes, so that it finds the newest history. Ignoring one voter would
-    // defeat that, and the writes that only that voter still holds could be lost.
+    // A member that has lost its disk doesn't skip any candidate. It waits to hear from every voter
+    // before it votes, so that it finds the newest history. If it skipped the only voter that has
+    // the newest writes, those writes could be lost.
     const hasLostDisk = disk.isBlank || disk.hasHeardAll
     const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver && !hasLostDisk
     const passedOver: PeerId[] = []
@@ -78,8 +85,8 @@ export class Candidates {
   }
 
   /**
-   * Makes all members candidates again if the election has taken too long while some of them were
-   * passed over. Returns whether it did so.
+   * Makes all skipped members eligible for election again if the election has taken too long.
+   * Returns true if it has done so.
    */
   readmitAfter(elapsedMs: number): boolean {
     const { failedLeaders } = this.#core
@@ -89,7 +96,10 @@ export class Candidates {
     return true
   }
 
-  /** Whether `voter` would stand back and vote for `candidate`, whose log is at least as long. */
+  /**
+   * Checks whether `voter` would vote for `candidate` instead of for itself. That requires the
+   * candidate's log to be at least as new as the voter's.
+   */
   #canVoteFor(voter: PeerId, candidate: PeerId): boolean {
     const { contacts, history, me, survey } = this.#core
     const [own, other] = [voter, candidate].map(id =>

@@ -4,17 +4,17 @@ import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
 /**
- * A member's `Contact` is forgotten once it has left this many of our votes unanswered. A member
- * that has a leader would have answered every one of them.
+ * When a member has left this many of our votes unanswered, we forget its `Contact`. A member that
+ * has a leader answers every vote, so the silent member is either unreachable or has no leader.
  */
 const UNANSWERED_MAX = 3
-/** The most members that are tracked, which is more than any ensemble has. */
+/** The maximum number of members to track. No real ensemble has this many. */
 const CONTACTS_MAX = 1024
 
 interface Contact {
   /**
-   * True if the member doesn't support disk reports, the descriptions of their data that members
-   * attach to their votes. That applies to Apache and to zkcluster 0.1.0.
+   * True if the member's votes carry no disk report, which is a description of the sender's data.
+   * That applies to Apache and to zkcluster 0.1.0.
    */
   readonly isApache: boolean
   readonly hasLeader: boolean
@@ -23,10 +23,13 @@ interface Contact {
 
 export class Contacts {
   readonly #contacts = new Map<PeerId, Contact>()
-  /** How often this process has repeated a vote. */
+  /** How many times this process has resent its vote. */
   #turns = 0
   readonly #unreachable = new Set<PeerId>()
-  /** Members that ran zkcluster when their election connection last ended. */
+  /**
+   * Members that were running zkcluster, rather than Apache, when their election connection last
+   * ended.
+   */
   readonly #leftAsOurs = new Set<PeerId>()
   /** Members that run Apache or a version before 0.5.0, as far as is known. */
   readonly #withoutStance = new Set<PeerId>()
@@ -37,9 +40,9 @@ export class Contacts {
   }
 
   /**
-   * Whether the member's process seems to have ended. We can't tell for Apache's members, because a
-   * running one can look the same: it closes all election connections in a reconfig, and opens its
-   * quorum port only once it leads.
+   * Whether the member's process seems to have ended. This is always false for Apache members,
+   * because a running one can look as if it had exited. It closes all election connections during a
+   * reconfig, and it doesn't open its quorum port until it leads.
    */
   hasExited(id: PeerId): boolean {
     return this.#unreachable.has(id) && this.#leftAsOurs.has(id)
@@ -81,8 +84,8 @@ export class Contacts {
   }
 
   /**
-   * Whether the member is unable to tell other voters if it still hears from its leader (`Stance`).
-   * That is true of Apache and of versions before 0.5.0.
+   * Whether the member runs Apache or a zkcluster version before 0.5.0. Such a member sends no
+   * `Stance`, so it can't tell other voters whether it still hears from its leader.
    */
   givesNoStance(id: PeerId): boolean {
     return this.#withoutStance.has(id)

@@ -1,7 +1,7 @@
 /**
- * The state that all roles of one member share, and the effects that the current step has produced.
- * The state is divided among several objects, and roles change it only by calling the methods of
- * the object that owns it.
+ * The state that all roles of one member share. It also collects the effects (such as packets to
+ * send) that handling the current input has produced. The state is divided among several objects. A
+ * role changes the state only by calling methods of those objects.
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
 import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
@@ -39,7 +39,7 @@ import { QuorumWait } from './quorum-wait.ts'
 import type { Decision, Vote } from './vote.ts'
 import { Voting } from './voting.ts'
 
-/** How a role ends. */
+/** Why this member's role ends, and what must happen next. */
 export interface Departure {
   readonly reason: string
   /** The next leader if it is appointed (reconfig, hand-over) instead of elected. */
@@ -63,21 +63,26 @@ export class Core {
   readonly #readTree: () => TreeFacts
   #departure: Departure | undefined = undefined
   /**
-   * A counter that gives connection attempts and persist tokens numbers that are unique in this
-   * process.
+   * A counter for numbers that must be unique in this process, such as the ids of connection
+   * attempts and of the disk writes that `persist` starts.
    */
   #counter = 0
   #configText: string
   #configOf: Membership
   #out: Effect[] = []
   /**
-   * The packets of the last `send` effect in `#out`, and the entries of the last `append` effect.
-   * Consecutive calls add to these lists instead of creating new effects.
+   * The packet list of the last `send` effect in `#out`, and the entry list of the last `append`
+   * effect. Consecutive calls of `send` or `appendAndAck` add to these lists instead of creating
+   * new effects.
    */
   #sent: QuorumPacket[] = []
   #appended: Entry[] = []
 
-  /** Without `readTree`, the disk report assumes that every transaction has created a znode. */
+  /**
+   * `readTree` supplies the information about the tree for this member's disk report. If it is
+   * omitted, the information is guessed from the transaction history, as if every transaction had
+   * created a znode.
+   */
   constructor(
     options: ZabOptions,
     state: DurableState,
@@ -115,7 +120,7 @@ export class Core {
     return this.members.isObserver(this.me) ?? this.options.isPinnedObserver
   }
 
-  /** Whether the role ends after this input. */
+  /** Whether this member's role will end after the current input has been handled. */
   get isLeaving(): boolean {
     return this.#departure !== undefined
   }
@@ -151,8 +156,8 @@ export class Core {
   }
 
   /**
-   * Appends a proposal to the transaction log and then acknowledges it. Consecutive proposals
-   * become one effect.
+   * Emits an effect that appends a proposal to the transaction log and then acknowledges it.
+   * Consecutive proposals are combined into one effect.
    */
   appendAndAck(entry: Entry, ackTo: LinkId, isRun: boolean): void {
     const last = this.#out.at(-1)
@@ -187,7 +192,10 @@ export class Core {
     return token
   }
 
-  /** Ends the role after this input. If it is called twice, the first reason is kept. */
+  /**
+   * Ends this member's role after the current input has been handled. If this is called twice, the
+   * first reason is kept.
+   */
   leave(reason: string, next?: PeerId, reload: boolean = false): void {
     this.#departure ??= { reason, next, reload }
   }
@@ -202,8 +210,8 @@ export class Core {
   }
 
   /**
-   * Called when this member has a leader with a quorum, which may be this member itself. It forgets
-   * which leaders have failed earlier.
+   * Called when this member leads a quorum, or follows a leader that has one. Clears the list of
+   * leaders that have failed earlier.
    */
   onServed(epoch: number): void {
     this.quorumWait.reset()
@@ -233,23 +241,28 @@ export class Core {
     if (finding !== 'no newer recovery') this.note('heard of a recovery', { from, finding })
   }
 
-  /** This member's disk, and those of the members that it has heard. */
+  /**
+   * Returns this member's own disk report, and the reports that it has received from other members.
+   */
   disks(): Disks {
     return new Map([[this.me, this.report()], ...this.survey.reports])
   }
 
   /**
-   * Decides which members may lead, based on the disk reports of the members in the configuration.
-   * With an oracle, each of two voters may have continued alone. In that case the voter with the
-   * later epoch wins.
+   * Decides which members may lead, by comparing what the members in the configuration report about
+   * their disks.
+   *
+   * An oracle (`oraclePath`) lets one of two voters continue alone, so both may have done that at
+   * some time. With an oracle, the reports of other members of this ensemble are therefore ignored,
+   * and the voter with the later epoch wins the election.
    */
   judge(): Verdict {
     const { disk, me, members, options } = this
     const counts = ([id, { ensembleId }]: readonly [PeerId, DiskReport]): boolean => {
       if (id === me) return true
       if (options.hasOracle && !isForeign(ensembleId, disk.ensembleId)) return false
-      // The administrator has declared that the voters start from scratch, so ignore the disks of
-      // observers.
+      // The administrator has marked this empty member as new, which means that the voters start
+      // from scratch. So ignore any data that observers still have.
       if (options.isEmptyTrusted && this.history.last === 0n) return members.isVoter(id)
       return members.isListed(id)
     }
@@ -257,20 +270,23 @@ export class Core {
   }
 
   /**
-   * Tells the administrator why this member is waiting. To avoid repeats, the reason is logged only
-   * if its `kind` differs from the previous one.
+   * Logs a warning that tells the administrator why this member is waiting. To avoid repeats, the
+   * warning is logged only if `kind` has changed since the previous call.
    */
   ask(kind: AdminQuestion['kind'], text: string): void {
     const former = this.survey.question
     this.survey.ask({ kind, text })
     if (former?.kind !== kind) this.warn(kind, { why: text })
-    // Stop serving read-only clients, because this member's data is now in doubt. It may have begun
-    // to serve them before it heard from any other member.
+    // Stop serving read-only clients, because this member's data may be wrong. The member may have
+    // entered read-only mode before it heard from any other member and learned of the problem.
     if (former === undefined && kind !== 'data is lost')
       this.emit({ do: 'endReadOnly', reason: kind })
   }
 
-  /** Refuses to follow the leader in `decision`, until that leader's epoch or history changes. */
+  /**
+   * Refuses to follow the leader that an election has chosen (`decision`). The refusal lasts until
+   * that leader's epoch or history changes.
+   */
   stayOut(decision: Decision, what: string, isDifferent: boolean): void {
     this.survey.refuse(decision, isDifferent)
     const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
@@ -288,8 +304,8 @@ export class Core {
   }
 
   /**
-   * Records on disk that the transactions applied to the tree are committed. That is only true
-   * while an established leader has a quorum, so call it only then.
+   * Records on disk that the transactions in the tree are committed. Call this only while an
+   * established leader has a quorum. At other times, the tree may contain uncommitted transactions.
    */
   rememberCommitted(): void {
     const { delivered } = this.history
@@ -298,15 +314,19 @@ export class Core {
   }
 
   /**
-   * If reconfig is disabled, applies the roles that a recovery has assigned, which override those
-   * in zoo.cfg. Returns whether a role changed.
+   * Applies the member roles that an administrator has assigned with `zk recover`. They override
+   * the roles in zoo.cfg. This is done only if reconfig is disabled. Returns whether a role
+   * changed.
    */
   useRoles(recovery: Recovery | undefined): boolean {
     const { filed, isReconfigEnabled } = this.members
     return !isReconfigEnabled && this.impose(withRoles(filed, recovery))
   }
 
-  /** Puts the configuration of a recovery into force. Returns whether it is a new one. */
+  /**
+   * Activates the configuration that a recovery has set. Returns whether that changed the
+   * configuration.
+   */
   impose(membership: Membership): boolean {
     if (!this.members.impose(membership)) return false
     this.emit({ do: 'activate', membership, isProven: true })
@@ -314,11 +334,12 @@ export class Core {
   }
 
   /**
-   * Sets the last seen configuration to that of the newest reconfig in the transaction log, unless
-   * that reconfig is already in force. Call this after `OwnDisk.load`. After a crash, the
-   * configuration file and the log may disagree. The file is written before the reconfig's
-   * transaction is logged, so a crash can leave the file without the transaction. The log may also
-   * hold a reconfig whose file was lost.
+   * Finds out from the transaction log which configuration is proposed but not yet in force, if
+   * any. Call this after `OwnDisk.load`.
+   *
+   * A proposed configuration is also stored in a file, but the file and the log may disagree after
+   * a crash. The file is written before the reconfig's transaction is logged, so the file may exist
+   * without the transaction. The log may also hold a reconfig whose file was lost.
    */
   alignProposal(): void {
     const { history, members } = this
@@ -329,14 +350,16 @@ export class Core {
     const version = members.proposed?.version as Zxid | undefined
     if (version === undefined || version <= history.base || history.has(version)) return
     members.forgetProposal()
-    // Remove the proposed configuration from disk too. Once the log has grown beyond its version, a
-    // restarted member couldn't tell that this configuration was never committed.
+    // Remove the proposed configuration from disk too. Its version is the zxid of a transaction
+    // that the log lacks. Once the log has grown past that zxid, a restarted member could no longer
+    // tell that the configuration was never committed.
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 
   /**
-   * Returns this member's first vote (quorum.md "Initial vote"). It names the last zxid of the
-   * durable log, not of the tree.
+   * Returns this member's first vote in an election (quorum.md "Initial vote"). The zxid in the
+   * vote is the last one that is safely in the transaction log, which may differ from the tree's
+   * last zxid.
    */
   ownVote(): Vote {
     const { disk, members, voting } = this
@@ -355,9 +378,8 @@ export class Core {
   }
 
   notification(vote: Vote, state: SenderState, stance: Stance = NO_STANCE): Notification {
-    // Announce only the configuration that this member knows to be committed from its own history.
-    // If it has merely heard of a newer one, it leaves announcing that to the members that have
-    // proof.
+    // Announce only a configuration whose commit is in this member's own history. This member may
+    // have heard of a newer configuration from another member, but it doesn't pass that one on.
     if (this.#configOf !== this.members.proven) {
       this.#configOf = this.members.proven
       this.#configText = printMembership(this.#announced(this.#configOf))
@@ -370,10 +392,11 @@ export class Core {
 
   /**
    * Returns the configuration to announce in votes. An observer with `observer.pinned` announces
-   * version 0, unless the version comes from a reconfig. This keeps it from disturbing Apache
-   * voters that have reconfig disabled. Such a voter stays at version 0, and restarts its election
-   * for every vote with a higher version. It skips the restart only if all addresses resolve to the
-   * same IPs as before, which isn't the case after a pod has been replaced.
+   * the configuration with version 0, unless the version comes from a reconfig.
+   *
+   * This protects Apache voters that have reconfig disabled. Such a voter stays at version 0. It
+   * restarts its election for every vote with a higher version, unless all addresses still resolve
+   * to the same IPs. The IPs do change when a pod is replaced.
    */
   #announced(config: Membership): Membership {
     const isStatic = counterOf(config.version as Zxid) === 0
@@ -404,8 +427,9 @@ export class Core {
   }
 
   /**
-   * Forgets a configuration that another member had reported, because it turned out to belong to a
-   * different history. Quorums are then counted in this member's own committed configuration again.
+   * Forgets a configuration that another member had reported, because that configuration turned out
+   * to belong to a different history. This member then uses its own committed configuration for
+   * quorums again.
    */
   refuteHeard(): void {
     const { committed, proven } = this.members

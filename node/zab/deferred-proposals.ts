@@ -13,26 +13,27 @@ import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
 /**
- * How much a late commit subtracts from `#credit`. Every commit adds one, up to a maximum, and no
- * follower is spared while the balance is negative.
+ * How much a late commit subtracts from `#credit`. Every commit adds one, up to CREDIT_MAX. While
+ * `#credit` is negative, no proposals are held back.
  */
 const LATE_COST = 200
 const CREDIT_MAX = 1000
 /**
- * With this many writes in flight, all followers get their proposals immediately. Holding them back
- * would save little, because a follower then handles many packets each time it wakes up.
+ * When this many writes are in flight, all followers get their proposals immediately. Holding
+ * proposals back would save little, because under such load a follower handles many packets each
+ * time it wakes up.
  */
 const BUSY_IN_FLIGHT = 8
 /**
- * The leader keeps its choice of spared followers for `TERM_FACTOR * deferAfterCommits` commits,
- * and then chooses again.
+ * After choosing the followers whose proposals are held back, the leader keeps that choice for
+ * `TERM_FACTOR * deferAfterCommits` commits. Then it chooses again.
  */
 const TERM_FACTOR = 32
 
 interface Follower {
   readonly handle: LearnerHandle
   /**
-   * How many of the latest proposals this follower had acknowledged by the time they were
+   * The number of recent proposals that this follower had already acknowledged when they were
    * committed.
    */
   commitsInTime: number
@@ -44,7 +45,10 @@ export class DeferredProposals {
   /** The links that get a proposal at once. The other links get it together with its commit. */
   #asked: readonly LinkId[] = []
   #spared: readonly LinkId[] = []
-  /** The last zxid that was sent to the spared followers. */
+  /**
+   * The zxid of the last proposal that was sent to the followers whose proposals are held back
+   * (`#spared`).
+   */
   #sentTo: Zxid
   /**
    * The zxid of a proposal that should be committed by the time the alarm fires. If it isn't, the
@@ -52,13 +56,14 @@ export class DeferredProposals {
    */
   #watched: Zxid | undefined = undefined
   /**
-   * A balance that grows with each commit and drops sharply with each late one. While it is
-   * negative, all followers get their proposals immediately.
+   * A score that grows with each commit, and drops sharply when a commit is late. While the score
+   * is negative, all followers get their proposals immediately.
    */
   #credit = 0
   /**
-   * The number of commits until the leader next chooses which followers to spare, or until its
-   * current choice expires.
+   * A countdown of commits. While proposals are held back from some followers, the leader stops
+   * doing so when this reaches 0. Otherwise, it must reach 0 before the leader starts to hold
+   * proposals back again.
    */
   #left: number
 
@@ -80,8 +85,8 @@ export class DeferredProposals {
   }
 
   /**
-   * Sends the proposals that were held back from the spared followers. From now on, all followers
-   * get each proposal immediately.
+   * Stops holding proposals back. Sends the proposals that have been held back so far, and from now
+   * on all followers get each proposal immediately.
    */
   askAll(): void {
     const { history } = this.#core
@@ -114,9 +119,10 @@ export class DeferredProposals {
   }
 
   /**
-   * Call this after commits. `isQuick` says that this member's disk synced almost instantly. The
-   * other disks are then assumed to be as quick, so sending proposals to all followers wouldn't
-   * make commits any faster.
+   * Decides whether to start or stop holding proposals back from some followers. Call this after
+   * commits. `isQuick` is true if this member's disk synced almost instantly. Proposals are held
+   * back only in that case. We then assume that the followers' disks are fast too, so asking fewer
+   * followers doesn't slow down commits.
    */
   afterCommits(isQuick: boolean): void {
     if (this.#credit < CREDIT_MAX) this.#credit++
@@ -131,8 +137,9 @@ export class DeferredProposals {
   }
 
   /**
-   * Called every half tick. It makes the current choice of spared followers expire sooner. That
-   * choice lasts for a number of commits, so it could otherwise last for hours if commits are rare.
+   * Called every half tick. The leader holds proposals back from the same followers for a fixed
+   * number of commits, and then chooses again. If commits are rare, that could take hours. So this
+   * method lowers the number of remaining commits as time passes.
    */
   onTick(): void {
     if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits
@@ -144,8 +151,8 @@ export class DeferredProposals {
    */
   #choose(): void {
     const { history, me, members, options } = this.#core
-    // Spare no follower if the feature is off, or during a reconfig, which needs acks from a quorum
-    // of both configurations.
+    // Don't hold proposals back if this feature is off, or during a reconfig. A reconfig needs acks
+    // from a quorum of both the old and the new configuration.
     if (options.deferAfterCommits === 0 || members.rules.length > 1) return
     const asked = new Set<PeerId>([me])
     const isQuorum = (): boolean => isQuorumOfAll(members.rules, id => asked.has(id))

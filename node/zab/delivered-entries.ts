@@ -22,7 +22,7 @@ const SLOT_BYTES = 20
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)
-  /** Chunk number, offset and length of each entry. */
+  /** These three arrays hold the chunk number, the offset and the length of each entry. */
   #chunkOf = new Int32Array(FIRST_SLOTS)
   #offsets = new Int32Array(FIRST_SLOTS)
   #lengths = new Int32Array(FIRST_SLOTS)
@@ -161,7 +161,10 @@ export class DeliveredEntries {
   }
 }
 
-/** Copies a full ring, from `start` on, to the beginning of a larger one. */
+/**
+ * Copies all elements of a full ring buffer to the beginning of the larger array `into`. The
+ * element at `start` comes first.
+ */
 function unwound<T extends Int32Array | BigInt64Array>(ring: T, into: T, start: number): T {
   into.set(ring.subarray(start) as never)
   into.set(ring.subarray(0, start) as never, ring.length - start)

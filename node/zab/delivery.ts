@@ -13,8 +13,9 @@ import { SLICE_BYTES } from './leader-sync.ts'
 import { configOfTxn, isOpenReconfig } from './members.ts'
 
 /**
- * How many slices are delivered per turn. By default that is 1000 small transactions, which take
- * less than 10 ms.
+ * How many slices of transactions are applied in one turn of the event loop. A slice has at most
+ * `options.sliceCount` transactions. By default, one turn applies 1000 small transactions, which
+ * takes less than 10 ms.
  */
 const SLICES_AT_A_TIME = 2
 
@@ -28,9 +29,9 @@ export class Delivery {
   }
 
   /**
-   * Delivers up to `upTo`, which may grow from one call to the next. Returns false if there is too
-   * much to deliver in one turn of the event loop. In that case it sets the alarm `catchUp`, so
-   * that delivery continues later.
+   * Applies the transactions up to the zxid `upTo`, which may increase from one call to the next.
+   * Returns false if they don't all fit into one turn of the event loop. In that case it sets the
+   * alarm `catchUp`, so that the rest is applied later.
    */
   proceed(upTo: Zxid): boolean {
     const { history, options } = this.#core
@@ -53,9 +54,9 @@ export class Delivery {
   }
 
   /**
-   * Returns the configuration to put into force, or undefined if there is none. It is the newer of
-   * two: that of the last reconfig in the backlog, and `named`, which came with NEWLEADER. `named`
-   * is ignored if its reconfig isn't committed yet.
+   * Returns the configuration to put into force, or undefined if there is none. There are two
+   * candidates, and the newer one wins: the last reconfig in the backlog, and `named`, the
+   * configuration that came with NEWLEADER. `named` is ignored if its reconfig isn't committed yet.
    */
   configInForce(named: Membership | undefined): Membership | undefined {
     const isOpen = named !== undefined && isOpenReconfig(named, this.#core.history.delivered)
@@ -69,11 +70,13 @@ function newer(one: Membership | undefined, other: Membership | undefined): Memb
 }
 
 /**
- * Whether this member has delivered everything from before `epoch`, so that no more transactions of
- * earlier epochs can arrive. That is normally true, because a leader sends them all before
- * NEWLEADER, as committed. But an Apache observer master starts serving before it has delivered all
- * of them itself. With such a master, only a delivered transaction of `epoch` proves that none is
- * missing.
+ * Checks whether this member has applied every transaction from before `epoch`, so that no more can
+ * arrive. That is normally true, because a leader sends all those transactions before NEWLEADER and
+ * marks them as committed.
+ *
+ * `isMasterSlow` is true if this member is served by an Apache observer master. Such a master
+ * starts serving before it has applied all the older transactions itself. This member then knows
+ * that it has them all only after it has applied a transaction of `epoch`.
  */
 export function isHistoryWhole(history: History, epoch: number, isMasterSlow: boolean): boolean {
   const { delivered, nextToDeliver } = history

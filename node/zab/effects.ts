@@ -1,7 +1,8 @@
 /**
- * What consensus asks of its caller, which executes the effects of one step in order. Actions that
- * depend on each other form one effect. For example, an ack is part of the write that it confirms,
- * so it cannot leave before the data is durable (ZOOKEEPER-3911, 4646).
+ * The effects are the actions that the consensus code asks its caller to perform. The caller
+ * executes the effects of each consensus step in order. Actions that depend on each other are
+ * combined in one effect. For example, an ack belongs to the same effect as the disk write that it
+ * confirms, so it can't be sent before the data is durable (ZOOKEEPER-3911, 4646).
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
@@ -26,10 +27,11 @@ export type Facts = Readonly<Record<string, string | number | bigint | undefined
  */
 export type Step =
   /**
-   * Truncate the transaction log after the zxid `log`, and delete every snapshot that is newer than
-   * the zxid `tree` (ZOOKEEPER-4837). `tree` is at most `log`. If the tree in memory is ahead of
-   * `tree`, rebuild it as of that zxid. Fails with `notTruncated` unless both zxids are
-   * transactions on disk.
+   * Truncate the transaction log after the zxid in the field `log`. Delete every snapshot that is
+   * newer than the zxid in the field `tree` (ZOOKEEPER-4837). `tree` is never greater than `log`.
+   * If the data in memory is newer than `tree`, rebuild it as of that zxid. If no transaction on
+   * disk has the zxid `log`, or none has the zxid `tree`, the step fails and reports
+   * `notTruncated`.
    */
   | { readonly step: 'truncate'; readonly log: Zxid; readonly tree: Zxid }
   /**
@@ -45,16 +47,18 @@ export type Step =
   /** Records the ensemble that the data belongs to. */
   | { readonly step: 'ensembleId'; readonly id: bigint }
   /**
-   * Records a recovery. Transactions that the log lost before the recovery no longer count as
+   * Record a recovery, in which an administrator has declared one member's history to be the right
+   * one. If this member's log had lost transactions before the recovery, they no longer count as
    * missing.
    */
   | { readonly step: 'lineage'; readonly lineage: Lineage }
   /**
-   * Copies the transaction logs and snapshots to a folder next to them, and logs that folder's
-   * name. The next steps truncate or replace data that the ensemble does not have.
+   * Copy the transaction logs and snapshots to a folder next to them, and log that folder's name.
+   * The copy is needed because the next steps truncate or replace data that the rest of the
+   * ensemble doesn't have.
    */
   | { readonly step: 'setAside'; readonly reason: string }
-  /** Store the configuration last seen in `.dynamic.next`. */
+  /** Store the last seen configuration in the `.dynamic.next` file. */
   | { readonly step: 'nextConfig'; readonly membership: Membership }
 
 /** A connection to the port where a member accepts learners. */
@@ -76,8 +80,8 @@ export type Effect =
       readonly to: readonly PeerId[]
       readonly notification: Notification
       /**
-       * The disk reports that the recipients have sent. The report in the notification is adapted
-       * to each recipient (`reportFor`).
+       * What each other member has reported about the data on its disk. This member's notification
+       * contains such a report too, and `reportFor` adapts it to what the recipient has reported.
        */
       readonly heard: Disks
     }
@@ -96,8 +100,8 @@ export type Effect =
    */
   | { readonly do: 'sendHistory'; readonly to: LinkId; readonly entries: readonly Entry[] }
   /**
-   * Send SNAP with this zxid, a fuzzy snapshot of the tree, and the signature. Later sends are
-   * queued behind it.
+   * Send SNAP with this zxid, then a fuzzy snapshot of the tree, and then the signature string that
+   * ends a snapshot. Anything that is sent later is queued behind the snapshot.
    */
   | {
       readonly do: 'sendSnapshot'
@@ -107,12 +111,14 @@ export type Effect =
       readonly isCompressed: boolean
     }
   /**
-   * Read the committed transactions after `after`, up to `upTo`, from the log on disk. Read at most
-   * `maxEntries`, and stop after the entry that exceeds `maxBytes`. If `after` is not in the log,
-   * start after the newest transaction below it. Answer with `logRead` and the same token once the
-   * link has accepted everything that was sent before. If the link is closed, do not answer. With
-   * `isLimited`, answer without transactions if sending a snapshot would be cheaper
-   * (quorum.md "DIFF, TRUNC or SNAP").
+   * Read committed transactions from the log on disk, starting after the zxid `after` and ending at
+   * `upTo`. If `after` isn't in the log, start after the newest transaction below it. Read at most
+   * `maxEntries`, and stop after the entry that takes the total above `maxBytes`.
+   *
+   * Report the result as the input `logRead`, with the same token. Before reporting, wait until
+   * `link` has accepted all packets that were sent to it earlier. Report nothing if the link is
+   * closed. If `isLimited` is true and sending a snapshot would be cheaper, report a result without
+   * transactions (quorum.md "DIFF, TRUNC or SNAP").
    */
   | {
       readonly do: 'readLog'
@@ -160,12 +166,14 @@ export type Effect =
       readonly thenSend: readonly Envelope[]
     }
   /**
-   * Record on disk that all transactions up to `committed` were committed, once they are durable in
-   * this member's log. The record is written in the background, so a crash may lose its latest
-   * updates.
+   * Record on disk that all transactions up to `committed` were committed. Wait until those
+   * transactions are durable in this member's log before recording it. The write happens in the
+   * background, so a crash may lose the latest values.
    */
   | { readonly do: 'remember'; readonly committed: Zxid; readonly lineage: Lineage }
-  /** Apply committed transactions to the tree, in order. They may not be durable here yet. */
+  /**
+   * Apply committed transactions to the tree, in order. They may not be on this member's disk yet.
+   */
   | { readonly do: 'deliver'; readonly entries: readonly Entry[] }
   /**
    * Apply uncommitted transactions to the tree, in order. No client may get an answer that is based
@@ -173,23 +181,24 @@ export type Effect =
    */
   | { readonly do: 'deliverEarly'; readonly entries: readonly Entry[] }
   /**
-   * The role has ended. Let running writes end, begin no new ones, and release the log. Drop a
-   * snapshot that was received but not applied. If `reload` is set, or the tree is ahead of the
-   * log, rebuild the tree from disk. Then answer `settled` with the same generation. Without all
-   * this, the next vote could name transactions that are not on disk (ZOOKEEPER-2845, 4712).
+   * This member's role has ended. Let the running disk writes finish, begin no new ones, and
+   * release the log. Drop any snapshot that was received but not applied. If `reload` is set, or
+   * the tree is ahead of the log, rebuild the tree from disk. Then report the input `settled`, with
+   * the same `generation`. Without these steps, the member's next vote could carry the zxid of a
+   * transaction that isn't on its disk (ZOOKEEPER-2845, 4712).
    */
   | { readonly do: 'settle'; readonly generation: number; readonly reload: boolean }
   | { readonly do: 'setAlarm'; readonly name: AlarmName; readonly afterMs: number }
   | { readonly do: 'clearAlarm'; readonly name: AlarmName }
   /**
-   * Ask the oracle whether this member may continue alone, because the other of the two voters is
-   * unreachable. Do not reuse an earlier answer. Answer with `oracle` and the same token. If no
-   * answer comes, the member may not continue.
+   * Ask the oracle, the external tie-breaker for two voters, whether this member may continue
+   * without the other voter, which is unreachable. Don't reuse an earlier answer from the oracle.
+   * Report the result as the input `oracle`, with the same token. No answer counts as a refusal.
    */
   | { readonly do: 'askOracle'; readonly token: number }
   /**
-   * A role begins. Clients must not be served until the effect `serve` follows. If the role is
-   * `looking`, stop serving them at once.
+   * This member takes on a new role. Don't serve clients until the effect `serve` follows. If the
+   * role is `looking`, stop serving them at once.
    */
   | {
       readonly do: 'become'
@@ -198,9 +207,9 @@ export type Effect =
       readonly reason: string
     }
   /**
-   * The role is established in `epoch`, so the tree is synchronised and clients may be served. If
-   * `isHistoryWhole` is true, the tree has all transactions of earlier epochs, and no more of them
-   * can arrive.
+   * This member is now synchronised in `epoch`, and may serve clients. If `isHistoryWhole` is true,
+   * the tree already has all transactions of earlier epochs, so no further transaction of those
+   * epochs can arrive.
    */
   | {
       readonly do: 'serve'
@@ -208,12 +217,12 @@ export type Effect =
       readonly epoch: number
       readonly isHistoryWhole: boolean
     }
-  /** Stop serving reads, because this member's tree may be the wrong one. */
+  /** Stop serving clients in read-only mode, because this member's data is now in doubt. */
   | { readonly do: 'endReadOnly'; readonly reason: string }
   /** The recovery that was requested with the input `recover` is now durable. */
   | { readonly do: 'recovered' }
   /**
-   * On the leader, no further `propose` will be accepted, because a hand-over is about to happen.
+   * This leader is about to hand over the leadership, and will accept no further `propose` input.
    */
   | { readonly do: 'stopProposing' }
   /** On the leader, pass a learner's REQUEST or REVALIDATE to the pipeline. */
@@ -233,11 +242,11 @@ export type Effect =
       readonly from: PeerId
       readonly touches: Uint8Array
     }
-  /** On the leader, the answer to a `sync` input. */
+  /** On the leader, report that the `sync` input with this token is complete. */
   | { readonly do: 'synced'; readonly token: number }
   /**
-   * On a learner, answer the PING with this zxid and the list of sessions that have been active,
-   * then clear that list.
+   * On a learner, answer the leader's PING. The answer carries `zxid` and the list of sessions that
+   * have been active. Then clear that list.
    */
   | { readonly do: 'answerPing'; readonly link: LinkId; readonly zxid: Zxid }
   /**
@@ -252,9 +261,9 @@ export type Effect =
    */
   | { readonly do: 'activate'; readonly membership: Membership; readonly isProven: boolean }
   /**
-   * Count an event for the metrics. `diff` and `snap` mean that the synchronisation of a learner
-   * begins, and `running` is the number of such synchronisations in progress. `voterLost` means
-   * that this leader stepped down because voters had left it.
+   * Count an event for the metrics. `diff` and `snap` mean that the leader has started to
+   * synchronise a learner in that way. `running` is then the number of such synchronisations in
+   * progress. `voterLost` means that this leader stepped down because voters were missing.
    */
   | {
       readonly do: 'count'
@@ -266,7 +275,10 @@ export type Effect =
    * commit.
    */
   | { readonly do: 'acked'; readonly by: PeerId; readonly entry: Entry }
-  /** Write a line to the member's log, with a constant event name and its facts. */
+  /**
+   * Write a line to the member's log. `event` is a constant name, and `facts` holds the values that
+   * vary.
+   */
   | {
       readonly do: 'note'
       readonly event: string

@@ -1,6 +1,6 @@
 /**
- * Fast leader election (quorum.md "Fast leader election"): the rounds of one member while it is
- * looking.
+ * Runs one member's side of the fast leader election, while that member is looking for a leader
+ * (quorum.md "Fast leader election").
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
@@ -51,20 +51,21 @@ function agrees(a: Ballot, b: Ballot): boolean {
 }
 
 /**
- * A member without a leader logs why after 5 `notify` alarms (some seconds), and then after every
- * 15 (half a minute).
+ * A member that finds no leader logs the reason after its `notify` timer has fired 5 times, which
+ * takes a few seconds. It repeats the message each time the timer has fired 15 more times, which
+ * takes half a minute.
  */
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 /**
- * The number of `notify` alarms after which the member may ask for an administrator's decision. It
- * waits that long because the first disk reports were made at different moments, and may show a
- * conflict that doesn't exist.
+ * How many times the `notify` timer must fire before the member may ask an administrator for a
+ * decision. The first reports that the other members send about their disks were made at different
+ * moments. They may show a conflict that doesn't exist, so the member waits for newer reports.
  */
 const QUESTION_TURN = 3
 /**
- * Until this many alarms have passed, a voter that hasn't been heard yet may just be far away, so
- * it isn't considered absent.
+ * A voter that hasn't been heard from counts as absent only after the `notify` timer has fired this
+ * many times. Before that, its messages may just be delayed by a long distance.
  */
 const HEARD_TURN = 2
 
@@ -77,14 +78,14 @@ export class Election {
    * round.
    */
   readonly #established = new Map<PeerId, Ballot>()
-  /** The state of each member that was heard in this election. */
+  /** The state that each member last reported in this election. */
   readonly #heard = new Map<PeerId, SenderState>()
   readonly #disks: DiskRules
   #turns = 0
   #proposal: Vote
   #intervalMs: number
   #isWaiting = false
-  /** The sum of the `notify` intervals that have passed. */
+  /** How long this election has been running. It is updated each time the `notify` timer fires. */
   #elapsedMs = 0
   readonly #candidates: Candidates
   #decided: Decision | undefined = undefined
@@ -133,15 +134,16 @@ export class Election {
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
-    // Check the votes again, because the reachable voters have had time to answer by now.
+    // Evaluate the votes again, because the reachable voters have had time to answer by now.
     this.#evaluate()
     if (this.#decided !== undefined) return
     if (!this.#isWaiting && !this.#joinInNeed()) this.#oracle.ask()
   }
 
   /**
-   * Makes members that had resigned or were passed over candidates again, if no leader was found
-   * without them. Returns whether it did so.
+   * Lets excluded members be candidates again if no leader was found without them. A member is
+   * excluded if it has resigned or has just failed to lead. Returns true if any member was
+   * readmitted.
    */
   #readmit(): boolean {
     const { options, voting } = this.#core
@@ -152,7 +154,10 @@ export class Election {
     return !this.#isWaiting && this.#candidates.readmitAfter(this.#elapsedMs)
   }
 
-  /** Recomputes which members are passed over, and returns whether that has changed. */
+  /**
+   * Recomputes which members this election skips as candidates (see `Candidates`). Returns true if
+   * that list has changed.
+   */
   #reviewCandidates(): boolean {
     return this.#candidates.review(id => {
       if (id === this.#core.me) return true
@@ -161,9 +166,9 @@ export class Election {
   }
 
   /**
-   * This member's first vote. If this member has just failed to lead and isn't a candidate, the
-   * vote names no leader. The vote keeps the member's epoch and zxid, so the member still supports
-   * only candidates whose history is at least as new.
+   * Returns the vote with which this member starts. If this member has just failed to lead and
+   * isn't a candidate, the vote names no leader, but still carries this member's epoch and zxid. As
+   * a result, this member supports only candidates whose history is at least as new as its own.
    */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
@@ -172,8 +177,8 @@ export class Election {
   }
 
   /**
-   * Votes again after the set of candidates has changed. The vote goes to the best candidate, or is
-   * `start` if no candidate beats that.
+   * Votes for the best candidate after the set of candidates has changed. `start` is the vote to
+   * use if no candidate beats it.
    */
   #voteAgain(start: Vote, reason: string): void {
     if (this.#core.disk.isBlank) return
@@ -188,12 +193,14 @@ export class Election {
   }
 
   /**
-   * Joins a leader that would have a quorum if the voters that are looking joined it. A leader can
-   * be short of a quorum because a link broke, or because it was slow to open its port. If this
-   * member didn't join, the leader would give up, only to be elected again. The leader's own claim
-   * isn't enough, because an address in the configuration may be wrong. So this member must also
-   * have elected that leader in the same round, or both must be known to belong to the same
-   * ensemble. Returns whether there is such a leader.
+   * Joins a leader that has no quorum yet, but would have one if the looking voters joined it.
+   * Returns true if this member has joined. A leader can lack a quorum because a link broke, or
+   * because the leader was slow to open its port. Without the looking voters, the leader would give
+   * up, only to be elected again.
+   *
+   * It isn't enough that a member says that it leads. An address in the configuration may be wrong,
+   * so that member could belong to another ensemble. So this member joins only if it elected that
+   * leader in the same round, or if both are known to belong to the same ensemble.
    */
   #joinInNeed(): boolean {
     const { disk, survey, voting } = this.#core
@@ -214,7 +221,10 @@ export class Election {
     return false
   }
 
-  /** Handles the oracle's answer whether this member may decide without the other of two voters. */
+  /**
+   * Handles the oracle's permission to finish the election without the other voter. The oracle is
+   * an external tie-breaker for ensembles with two voters.
+   */
   onVerdict(token: number): void {
     if (!this.#oracle.takes(token)) return
     if (!this.#hasQuorum) return
@@ -223,8 +233,8 @@ export class Election {
   }
 
   /**
-   * Sends this member's vote to a member that can be reached again, so that it needn't wait for the
-   * next repeat.
+   * Sends this member's vote to a peer that has become reachable again. The peer then doesn't have
+   * to wait until the vote is next resent.
    */
   onPeerUp(peer: PeerId): void {
     const { minNotificationMs } = this.#core.options
@@ -245,9 +255,9 @@ export class Election {
   }
 
   /**
-   * Handles a member's disk report. If the report shows that a candidate lacks acknowledged data,
-   * this member withdraws its vote for that candidate. That is safe, because safety depends on the
-   * promises made in the discovery phase, not on votes.
+   * Handles a member's report of what its disk holds. If the report shows that a candidate lacks
+   * acknowledged data, this member withdraws its vote for that candidate. Withdrawing a vote is
+   * safe, because Zab's safety depends on the promises made in the discovery phase, not on votes.
    */
   onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
@@ -260,18 +270,22 @@ export class Election {
       const start = changed === 'ownVote' ? this.#ownVote() : this.#proposal
       this.#voteAgain(start, 'what the disks hold')
     }
-    // Don't end the election yet because of a voter's disk report. The vote in the same
-    // notification is handled next, and may be better than the current proposal.
+    // If a voter sent this disk report, don't end the election yet. The same notification also
+    // contains a vote, which is handled next and may be for a better candidate.
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
   }
 
-  /** Handles a voter's notification. `Peer` handles those of other members. */
+  /**
+   * Handles an election notification from a voter. Notifications from non-voters are handled by
+   * `Peer`.
+   */
   onNotification(from: PeerId, notification: Notification): void {
     const { members } = this.#core
     if (notification.stance?.asks === true) this.#sendVote([from])
     if (!members.isVoter(from) || notification.state === SenderState.observing) return
     if (!members.isVoter(Number(notification.leader))) {
-      // A vote without a candidate still shows that its sender no longer follows a leader.
+      // This vote is for no known voter. It still shows that its sender is looking, and so no
+      // longer follows a leader.
       if (notification.state === SenderState.looking) this.#established.delete(from)
       if (this.#isAheadWithoutVote(from, notification)) this.#onBallot(from, notification)
       return
@@ -289,10 +303,12 @@ export class Election {
   }
 
   /**
-   * Whether the sender is in a later round and has no candidate of its own, but would support a
-   * candidate that is proposed in that round. The other members must join that round to get its
-   * vote. Such a sender is an observer that an open reconfig makes a voter, a voter whose history
-   * is in conflict, or a voter that is passed over.
+   * Checks whether the sender is in a later election round and votes for nobody, but would support
+   * a candidate that is proposed in that round. To get the sender's vote, the other members must
+   * move to that round. The sender may be:
+   * - an observer that becomes a voter through an uncommitted reconfig;
+   * - a voter whose history conflicts with that of the others;
+   * - a voter that is skipped as a candidate, because it has just failed to lead.
    */
   #isAheadWithoutVote(from: PeerId, { leader, round, stance, state, zxid }: Notification): boolean {
     const { disk, members, voting } = this.#core
@@ -332,7 +348,7 @@ export class Election {
   }
 
   /**
-   * Checks whether this member, which has lost data, may vote again. If so, it votes for the
+   * If this member has lost its data, checks whether it may vote again. If it may, it votes for the
    * candidate with the best history.
    */
   #helpTheBest(): void {
@@ -369,9 +385,10 @@ export class Election {
   }
 
   /**
-   * Whether `vote` beats `than`. A candidate that has all acknowledged znode changes beats any that
-   * lacks some. So a member whose zxid is higher only because it has opened and closed sessions
-   * never wins against one that has the data.
+   * Checks whether `vote` is better than the vote `than`. A candidate that has all acknowledged
+   * znode changes beats any candidate that lacks some, whatever their zxids. A higher zxid doesn't
+   * prove that a member has more znode changes, because opening and closing sessions also raises
+   * it.
    */
   #isBetter(vote: Vote, than: Vote): boolean {
     const { me, members, survey } = this.#core
@@ -403,13 +420,16 @@ export class Election {
   }
 
   /**
-   * Whether a quorum of any known configuration follows an established leader. A quorum in one
-   * configuration is enough, because following a leader is always safe. If we required one in both
-   * the committed and the proposed configuration, a member that has seen a reconfig which the
-   * others never committed would stay out for ever. With an oracle, one of two voters leads alone.
-   * If this member has just seen the leader fail, the quorum must also confirm that the leader
-   * serves them. Otherwise each voter that leaves the failed leader would rejoin it, because the
-   * others still seem to follow it.
+   * Checks whether a quorum follows the established leader that `ballot` names. If two voters use
+   * an oracle as their tie-breaker, the leader alone counts as a quorum.
+   *
+   * A quorum in any one known configuration is enough, because following a leader is always safe.
+   * Requiring a quorum in both the committed and the proposed configuration could keep this member
+   * out forever, if it has seen a reconfig that the others never committed.
+   *
+   * If this member has just seen the leader fail, the members of the quorum must also confirm that
+   * the leader is serving them. Otherwise each voter that leaves the failed leader would rejoin it,
+   * because the other voters still seem to follow it.
    */
   #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
@@ -423,12 +443,14 @@ export class Election {
     )
   }
 
-  /** Whether the elected member knows that it leads ("checkLeader"). */
+  /**
+   * Checks whether the elected member itself knows that it is the leader (`checkLeader` in Apache).
+   */
   #isLed(ballots: ReadonlyMap<PeerId, Ballot>, leader: PeerId, ballot: Ballot): boolean {
     if (leader === this.#core.me) {
-      // A late message that names this member as leader may refer to an election before its
-      // restart. The round alone can't show that, because rounds start again at each restart, so
-      // compare the vote too.
+      // A delayed message that names this member as leader may come from an election before this
+      // member restarted. The round number can't reveal that, because it is reset at each restart.
+      // So also check that the message contains this member's own current vote.
       const isOwn = compareVotes(this.#core.ownVote(), ballot) === 0
       return isOwn && this.#core.voting.round === ballot.round
     }
@@ -449,7 +471,8 @@ export class Election {
 
   /**
    * Sends this member's vote to all voters. From a start or a recovery until this member first
-   * serves, observers may get it too, because their answers show what their disks hold.
+   * serves clients, the vote may also go to observers. The purpose is to learn from their answers
+   * what their disks hold.
    */
   #notifyAll(): void {
     const { me, members } = this.#core
@@ -487,9 +510,9 @@ export class Election {
   }
 
   /**
-   * Whether a second process with this member's id is leading the ensemble. It isn't enough that
-   * voters name this id as their leader: they may not have noticed this member's restart yet, or
-   * may still be trying to connect to it.
+   * Checks whether a second process with this member's id is leading the ensemble. It isn't enough
+   * that other voters name this id as their leader. They may not have noticed this member's restart
+   * yet, or may still be trying to connect to this member.
    */
   #hasDouble(ballot: Ballot): boolean {
     const { initLimitTicks, leaderTimeoutMs, syncLimitTicks, tickTimeMs } = this.#core.options
@@ -518,8 +541,9 @@ export class Election {
   }
 
   /**
-   * Checks whether a quorum supports the proposal. If so, it waits a moment in case a better vote
-   * arrives. The wait is skipped if no better vote is possible.
+   * Checks whether a quorum supports the proposed leader. If so, this member waits a moment before
+   * it ends the election, in case a better vote arrives. The wait is skipped if no better vote is
+   * possible.
    */
   #evaluate(): void {
     if (!this.#hasQuorum) {
@@ -562,8 +586,8 @@ export class Election {
 }
 
 /**
- * Whether the sender reports that its leader serves it. A member that can't report this (`Stance`)
- * is assumed to be served.
+ * Checks whether the ballot's sender reports that it is being served by its leader. Some members'
+ * ballots contain no such report (`stance`), and we assume that those members are being served.
  */
 function isContent({ stance }: Ballot): boolean {
   return stance === undefined || (stance.isServed && !stance.doubts)

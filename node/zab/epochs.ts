@@ -1,4 +1,7 @@
-/** Accepted and current epoch: the rules that protect history (quorum.md "Discovery"). */
+/**
+ * The rules for acceptedEpoch and currentEpoch, which keep a leader change from losing committed
+ * transactions (quorum.md "Discovery").
+ */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 
@@ -19,7 +22,10 @@ export function isAhead(peer: Summary, own: Summary): boolean {
  */
 export const EPOCH_MAX = 0x7fff_ffff
 
-/** On the leader, finds an epoch that a quorum has never accepted ("getEpochToPropose"). */
+/**
+ * Chooses the epoch of a new leader, like Apache's `getEpochToPropose`. The epoch is higher than
+ * any that the members of a quorum have accepted.
+ */
 export class EpochProposal {
   readonly #offers = new Set<PeerId>()
   #epoch: number
@@ -36,10 +42,10 @@ export class EpochProposal {
   }
 
   /**
-   * Records the epoch that a learner accepted last. The new epoch will be higher than every epoch
-   * that is reported before it is fixed, even by an observer. It is fixed once a quorum of voters
-   * has reported, in both the current and any proposed configuration. Returns true if this call has
-   * fixed the epoch.
+   * Records the epoch that a learner last accepted. The new epoch is decided as soon as a quorum of
+   * voters has reported. If a new configuration has been proposed, a quorum of that configuration
+   * is needed too. The new epoch is higher than every epoch reported until then, including those of
+   * observers. Returns true if this call has decided the epoch.
    */
   offer(id: PeerId, acceptedEpoch: number, rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
@@ -49,8 +55,8 @@ export class EpochProposal {
   }
 
   /**
-   * Fixes the new epoch if a quorum has reported its accepted epochs. The leader itself always
-   * counts as having reported.
+   * Decides the new epoch if a quorum of members have reported their accepted epochs. The leader
+   * itself always counts as having reported.
    */
   decide(rules: readonly QuorumRule[]): boolean {
     if (this.#isDecided) return false
@@ -60,17 +66,21 @@ export class EpochProposal {
 }
 
 /**
- * A voter that begins an epoch alone skips at least this many epochs. The other, outdated voter
- * begins fewer epochs than that, so it can't catch up.
+ * In an ensemble of two voters, a voter that begins an epoch alone skips at least this many epochs.
+ * The other voter is then outdated, and must not reach the same epoch. We assume that it starts
+ * fewer new epochs than this.
  */
 const LONE_STRIDE = 16
 
 /**
- * The epoch that one of two voters begins without the other. `place` (0 or 1) is its position among
- * the two voters, and makes sure that they never choose the same epoch. If the oracle does not know
- * which voter has the newest history, both may continue alone from the same state, one after the
- * other. With equal epochs their transactions would have equal zxids. Each voter would mistake the
- * other's transactions for its own, and their trees would differ for ever, as Apache's do.
+ * Returns the epoch for a leader that runs without the other voter of a two-voter ensemble. `place`
+ * (0 or 1) is the leader's position among the two voters. It is added to the epoch, so that the two
+ * voters never choose the same epoch.
+ *
+ * This matters if the oracle doesn't know which voter has the newest history. First one voter and
+ * later the other may then continue alone from the same state. With equal epochs, their
+ * transactions would have equal zxids. Each voter would mistake the other's transactions for its
+ * own, and their trees would differ forever. That is what happens in Apache ZooKeeper.
  */
 export function loneEpoch(next: number, place: number): number {
   return (Math.floor(next / LONE_STRIDE) + 2) * LONE_STRIDE + place
@@ -81,8 +91,8 @@ export type EpochAnswer =
   /** The leader's epoch is lower than one that this member promised to another leader. */
   | 'refuse'
   /**
-   * This member has accepted the same epoch before, so it must not be counted towards the leader's
-   * quorum again. It signals that by sending -1 in ACKEPOCH.
+   * This member has accepted the same epoch before, so the leader must not count it towards the
+   * quorum again. The member tells the leader by sending -1 in ACKEPOCH.
    */
   | 'known'
   /** This member accepts the epoch. acceptedEpoch must be durable before the answer is sent. */

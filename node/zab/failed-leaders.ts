@@ -1,10 +1,10 @@
 /**
- * Remembers the members that have failed to lead since this member last served, so that the next
- * election lets the others go first (`candidates.ts`).
+ * Remembers which members have failed as leaders since this member last served clients. The next
+ * election prefers the other members (`candidates.ts`).
  *
  * Refusing to vote for a member is safe, because it has the same effect as if that member were
- * unreachable. The others still elect the best history of a quorum, and that has every committed
- * transaction.
+ * unreachable. The other members still elect the one with the best history in a quorum, and that
+ * history contains every committed transaction.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Members } from './members.ts'
@@ -22,10 +22,13 @@ export class FailedLeaders {
   }
 
   /**
-   * How long an elected leader may go without progress, and also how long an election avoids the
-   * members that have failed to lead. After the first failure, the time is halved as long as only a
-   * minority has failed, so that the waits for several broken members don't add up. When more than
-   * a minority has failed, the network or the disks are slow for all members, so each further
+   * How long an elected leader may go without progress. This is also how long an election avoids
+   * the members that have failed to lead.
+   *
+   * The time depends on how many leaders have failed. Let f be the number of voters that the
+   * ensemble can lose. With at least one failure but fewer than f, the time is halved, so that the
+   * waits for several broken members don't add up. With f failures, it has its full value. More
+   * failures suggest that the network or the disks are slow for all members, so each further
    * failure doubles the time.
    */
   get patienceMs(): number {
@@ -53,7 +56,10 @@ export class FailedLeaders {
     this.#ids = [id, ...this.#ids.filter(each => each !== id)]
   }
 
-  /** Makes all members candidates again, after the others have found no leader among themselves. */
+  /**
+   * Makes all members candidates again. Call this when the remaining candidates haven't managed to
+   * elect a leader.
+   */
   forgive(): void {
     this.#ids = []
   }

@@ -1,4 +1,6 @@
-/** Follower side of broadcast (quorum.md "Followers"), from NEWLEADER on. */
+/**
+ * The follower's side of the broadcast phase, which begins with NEWLEADER (quorum.md "Followers").
+ */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import {
   PacketType,
@@ -15,7 +17,7 @@ export class Follower {
   readonly #core: Core
   /** Passes delivered transactions on to observers, if this member is an observer master. */
   relay: ObserverMaster | undefined = undefined
-  /** Whether a COMMIT from the leader also commits all proposals before it. */
+  /** True if a COMMIT from the leader also commits all earlier proposals. */
   takesRuns = false
 
   constructor(core: Core) {
@@ -39,8 +41,8 @@ export class Follower {
 
   #onProposal({ zxid, data }: QuorumPacket, link: LinkId): void {
     const { history, members } = this.#core
-    // Validate the leader's zxid here. A gap would otherwise fail an assertion in `History.append`,
-    // and stop this member.
+    // Check here that the proposal's zxid follows our last one. Otherwise a gap would fail an
+    // assertion in `History.append`, which would stop this member.
     if (zxid <= history.last) return
     if (data === null || !isSuccessor(history.last, zxid)) {
       this.#core.leave(`proposal ${hex(zxid)} after ${hex(history.last)}: something is missing`)
@@ -52,8 +54,8 @@ export class Follower {
     }
     const entry = { zxid, bytes: data }
     history.append(entry)
-    // The append and the ack are one effect, so that the ack can't be sent before the entry is on
-    // disk.
+    // Request the append and the ack as a single operation, so that the ack can't be sent before
+    // the entry is on disk.
     this.#core.appendAndAck(entry, link, this.takesRuns)
   }
 
@@ -75,7 +77,7 @@ export class Follower {
     if (zxid <= history.delivered) return
     if (next === undefined || next.zxid !== zxid) {
       // The commit isn't for the oldest uncommitted proposal. Apache's follower exits in this case.
-      // We leave the leader instead, because synchronising again repairs the problem.
+      // We disconnect from the leader instead, because synchronising again repairs the problem.
       const oldest = next === undefined ? 'nothing is open' : `the oldest is ${hex(next.zxid)}`
       this.#core.leave(`commit of ${hex(zxid)}, but ${oldest}`)
       return
@@ -88,9 +90,9 @@ export class Follower {
 }
 
 /**
- * Puts a committed reconfig into force (quorum.md "Committing a reconfiguration"). If this member's
- * role or its leader changes, it ends its current role, and connects to the designated leader
- * without an election.
+ * Activates a committed reconfig (quorum.md "Committing a reconfiguration"). If the reconfig
+ * changes the leader or this member's role, the member ends its current role. It then connects to
+ * the designated leader without an election.
  */
 export function activateConfig(core: Core, txn: Uint8Array, designated: PeerId): void {
   const config = configOfTxn(txn)

@@ -1,11 +1,14 @@
 /**
- * Leadership hand-over between zkcluster members. The leader pings its followers, and keeps serving
- * until a successor has answered. Then it stops proposing, and waits until everything is committed
- * and the successor has logged all of it. Finally it tells all learners who the successor is, and
- * steps down. The others connect directly to the new leader. Discovery and synchronisation are
- * those of any other leader, so safety does not depend on the appointment. Apache members see the
- * link close and start an election. The former leader is a candidate in that election only if no
- * other leader is found, and never if it is stopping.
+ * Hands the leadership over from one zkcluster member to another. The leader pings its followers,
+ * and keeps serving until a successor has answered. Then it stops proposing, and waits until
+ * everything is committed and the successor has logged all of it. Finally it tells all learners who
+ * the successor is, and steps down. The learners connect directly to the successor. Discovery and
+ * synchronisation then run as they do after an election, so safety doesn't depend on which member
+ * was appointed.
+ *
+ * Apache members only see their connection to the leader close, and start an election. The former
+ * leader is a candidate in that election only if no other leader is found. It is never a candidate
+ * if it is shutting down.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
@@ -32,8 +35,8 @@ export class HandOver {
   #isOverdue = false
 
   /**
-   * `round` is the number of the round of pings that the leader sent when the hand-over was
-   * requested. A successor must answer it.
+   * `round` is the number of the ping that the leader sent to its followers when the hand-over was
+   * requested. A member must answer that ping before it can become the successor.
    */
   constructor(
     core: Core,
@@ -52,8 +55,8 @@ export class HandOver {
   }
 
   /**
-   * Whether the leader may stop proposing, because a candidate has answered or there is no
-   * candidate to wait for.
+   * Whether the leader may stop proposing. It may once a possible successor has answered its ping,
+   * or if there is no possible successor to wait for.
    */
   get mayBegin(): boolean {
     const candidates = this.#candidates()
@@ -61,15 +64,19 @@ export class HandOver {
   }
 
   /**
-   * Called when the leader stops proposing. If a particular successor was requested, this restarts
-   * the time limit, because that successor may be far away and need another round trip.
+   * Called when the leader stops proposing. If a particular successor was requested, this method
+   * restarts the timer that limits the wait for it. That successor may be far away, and may need
+   * another round trip to acknowledge the last proposal.
    */
   onLastProposal(): void {
     if (this.to === undefined) return
     this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
-  /** Ends the wait. From now on, only voters that can lead at once are candidates. */
+  /**
+   * Called when the time limit for waiting for a successor has passed. From now on, only voters
+   * that could take over immediately are candidates.
+   */
   onAlarm(): void {
     this.#isOverdue = true
   }
@@ -102,8 +109,8 @@ export class HandOver {
       .map(id => this.#handles.get(id))
       .filter(handle => handle !== undefined)
       .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
-    // Prefer successors with free disk space. One without it would refuse writes, or hand over
-    // again.
+    // Prefer successors with free disk space. A successor with a full disk would refuse writes, or
+    // hand over the leadership again.
     const withSpace = all.filter(handle => handle.hasSpace)
     const able = withSpace.length > 0 ? withSpace : all
     const fast = able.filter(({ id }) => !this.#avoided.includes(id))

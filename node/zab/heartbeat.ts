@@ -1,7 +1,8 @@
 /**
- * What a leader's pings tell its learners (`leader-watch.ts`): how long the leader may be silent,
- * and whether it is stuck. A leader that can send but not receive, or that reaches only voters
- * whose disks hang, would otherwise keep its followers until syncLimit.
+ * Adds two things to the leader's pings: how long learners should wait for a silent leader, and
+ * whether the leader is stuck (see `leader-watch.ts`). For example, a leader is stuck if it can
+ * send but not receive, or if it reaches only voters whose disks hang. Followers that weren't told
+ * would stay with a stuck leader until syncLimit has passed.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { withNotes } from '../../lib/wire/records/ping-notes.ts'
@@ -11,9 +12,16 @@ import { AlarmName } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** Learners begin to doubt their leader after two missed pings, and give up after four. */
+/**
+ * The minimum number of pings within `leader.timeoutMs`. Learners suspect that their leader has
+ * failed after two missed pings, and give up after four.
+ */
 const PINGS_IN_TIMEOUT = 4
-/** A leader is stuck when a whole half tick has passed without an answer or a commit. */
+/**
+ * The leader checks every half tick whether it is making progress and hearing from a quorum. It
+ * counts as stuck when this many checks have passed since its last progress, or since it last heard
+ * from a quorum.
+ */
 const STUCK_HALF_TICKS = 2
 
 export class Heartbeat {
@@ -21,8 +29,9 @@ export class Heartbeat {
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   #isStuck = false
   /**
-   * The zxid of the last commit at the previous half tick, if there were uncommitted proposals
-   * then. If it is unchanged at the next half tick, commits are stuck.
+   * The zxid of the last commit at the time of the previous check, half a tick ago. It is undefined
+   * if no proposal was waiting to be committed then. If the next check finds the same last commit,
+   * the leader is stuck.
    */
   #waitingAt: Zxid | undefined = undefined
 
@@ -36,7 +45,7 @@ export class Heartbeat {
   }
 
   /**
-   * Schedules an extra ping if needed, and is called after each ping. With a short
+   * Schedules an extra ping if one is needed. Call this after each ping. With a short
    * `leader.timeoutMs`, the regular ping every half tick isn't frequent enough.
    */
   planNext(): void {
@@ -70,7 +79,10 @@ export class Heartbeat {
     this.#waitingAt = history.undelivered > 0 ? history.delivered : undefined
   }
 
-  /** Adds the notes to a PING or to UPTODATE. */
+  /**
+   * Adds extra fields to a PING or UPTODATE packet: the leader's timeout, and whether the leader is
+   * stuck.
+   */
   noted(packet: QuorumPacket): QuorumPacket {
     const { isReporting, options } = this.#core
     if (!isReporting || options.leaderTimeoutMs === 0) return packet

@@ -21,8 +21,8 @@ export function isSuccessor(last: Zxid, next: Zxid): boolean {
 }
 
 /**
- * How many delivered entries are kept for learners that were away: at least `count`, and more as
- * long as they fit into `maxBytes`.
+ * Limits for the applied (delivered) entries that are kept so that learners can catch up. At least
+ * `count` entries are kept, and more if they fit into `maxBytes`.
  */
 export interface HistoryLimits {
   readonly count: number
@@ -39,15 +39,16 @@ export class History {
   readonly #past = new DeliveredEntries()
   /**
    * The entries that are logged but not yet applied to the tree. They are kept as the original
-   * objects, because the pipeline attaches its requests to them.
+   * objects, because the request pipeline stores its own fields in them.
    */
   readonly #open = new Ring<Entry>()
   #base: Zxid
   #last: Zxid
   #delivered: Zxid
   /**
-   * The terms of this history. The newest term really ends at `#last`, but its `last` field isn't
-   * updated with each entry.
+   * One term for each epoch in this history. A term is the range of that epoch's transactions. The
+   * newest term really ends at `#last`. Its own `last` field may be outdated, because it isn't
+   * updated for each entry.
    */
   #terms: Terms = []
 
@@ -72,8 +73,8 @@ export class History {
   }
 
   /**
-   * The terms of the history, each of which is the range of transactions of one epoch. They reach
-   * further back than the entries in memory.
+   * One term for each epoch in the history. A term is the range of that epoch's transactions. The
+   * terms reach further back than the entries in memory.
    */
   get terms(): Terms {
     return endingAt(this.#terms, this.#last)
@@ -112,7 +113,10 @@ export class History {
     this.#last = entry.zxid
   }
 
-  /** Takes over older terms from another record of this history. */
+  /**
+   * Extends `terms` into the past. `record` is another list of this history's terms, from the disk
+   * or from the leader, and may reach further back (see `withPast`).
+   */
   learnPast(record: Terms): void {
     this.#terms = withPast(this.terms, record)
   }
@@ -148,8 +152,9 @@ export class History {
   }
 
   /**
-   * Whether a history that ends with `zxid` is a prefix of this one, as far as the entries in
-   * memory can tell.
+   * Checks whether this history contains `zxid`, so that a history that ends there is a prefix of
+   * this one. The result is false for a zxid that is older than `base`, because those entries are
+   * no longer in memory.
    */
   has(zxid: Zxid): boolean {
     if (zxid === this.#base || zxid === this.#last) return true
@@ -203,7 +208,7 @@ export class History {
     this.#deliveredAre(delivered)
   }
 
-  /** Takes over the entries that recovery has read. */
+  /** Replaces the history with the entries that recovery has read. */
   load(base: Zxid, entries: readonly Entry[], delivered: Zxid): void {
     this.reset(base)
     for (const entry of entries) {

@@ -16,9 +16,9 @@ import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 export type LinkId = number
 
 /**
- * One transaction, opaque except for its zxid: the bytes of the log entry (header, body, digest).
- * `deliver` returns the same object that was given to `propose`, so the pipeline may attach its own
- * fields to it.
+ * One transaction. `bytes` is its log entry (header, body, digest), which the consensus protocol
+ * treats as opaque. The effect `deliver` passes back the same object that was given to `propose`,
+ * so the request pipeline may attach its own fields to it.
  */
 export interface Entry {
   readonly zxid: Zxid
@@ -29,9 +29,12 @@ export interface Entry {
 export interface LogSlice {
   /** The transaction directly before the first entry. */
   readonly base: Zxid
-  /** The log entry of `base`, if the reader asked for what follows that transaction. */
+  /**
+   * The log entry of `base`. `readLog` asks for the entries after some zxid, and this field is
+   * present only if `base` is exactly that zxid.
+   */
   readonly baseEntry?: Uint8Array | undefined
-  /** At least one entry. */
+  /** The entries after `base`. There is always at least one. */
   readonly entries: readonly Entry[]
 }
 
@@ -62,18 +65,19 @@ export interface DurableState {
    */
   readonly isIncomplete?: boolean
   /**
-   * If transactions are missing from the middle of the log, the zxid of a transaction after them.
+   * Set only if the log has a gap in the middle. It is the zxid of a transaction that comes after
+   * the gap.
    */
   readonly holeUpTo?: Zxid | undefined
   /**
-   * What the disk records about the origin of its history. Its terms are used only if `recent` is
-   * set too.
+   * The recent epochs and the last recovery of the history, as recorded on disk. The list of epochs
+   * (`lineage.terms`) is used only if the field `recent` is set too.
    */
   readonly lineage?: Lineage | undefined
   /**
    * The newest entries of the log. They end with `lastLogged`, and include at least everything
-   * after `delivered`. Undefined if the entries that consensus has in memory are still correct up
-   * to `lastLogged`.
+   * after `delivered`. The field is undefined if the consensus protocol already has the correct
+   * entries up to `lastLogged` in memory.
    */
   readonly recent: { readonly base: Zxid; readonly entries: readonly Entry[] } | undefined
 }
@@ -102,40 +106,47 @@ export interface RecoveryOrder {
 }
 
 export interface HandOverRequest {
-  /** The wanted successor. If undefined, any synchronised voter will do. */
+  /**
+   * The voter that should become the next leader. If it is undefined, any synchronised voter will
+   * do.
+   */
   readonly to: PeerId | undefined
   /** Voters that are chosen as the successor only if no other voter can take over. */
   readonly avoided?: readonly PeerId[]
   /**
-   * Set if the leader hands over because it is slow. The successor gets this much extra time to
-   * answer. If the hand-over fails and an election follows, the former leader prefers other
-   * candidates to itself.
+   * Extra time for the successor to answer. It is set only if the reason for the hand-over is that
+   * the leader is slow. If such a hand-over fails and an election follows, the former leader
+   * prefers other candidates to itself.
    */
   readonly extraWaitMs?: number
 }
 
 export const AlarmName = {
   notify: 'notify',
-  /** An observer that lost its leader begins to look for one. */
+  /**
+   * Ends the delay before a member starts looking for a leader, for example after an observer has
+   * lost its leader.
+   */
   startElection: 'startElection',
   finalize: 'finalize',
   connect: 'connect',
   tick: 'tick',
   /** A learner checks whether it has heard from its leader. */
   watch: 'watch',
-  /** A leader pings between two half ticks. */
+  /** The leader sends an extra ping between its regular pings, which come every half tick. */
   ping: 'ping',
-  /** A leader that lost its quorum through a broken link checks whether the quorum is back. */
+  /** The leader checks whether it has regained the quorum that it lost when a link broke. */
   quorum: 'quorum',
-  /** The next slice of a long history. */
+  /** The next slice of a long history is sent to the learners that are catching up. */
   catchUp: 'catchUp',
   /**
-   * The leader checks that the proposals which it sent to only some followers have been committed.
+   * The leader sends some followers each proposal only together with its commit
+   * (`deferred-proposals.ts`). At this alarm, it checks whether those commits are taking too long.
    */
   deferred: 'deferred',
   /**
-   * The deadline in a hand-over. On the old leader, the successor should have answered by now. On a
-   * learner, the successor should have shown that it is up.
+   * The deadline for a hand-over of the leadership. On the old leader, the chosen successor must
+   * answer by this time. On a learner, the successor must show a sign of life by this time.
    */
   handOver: 'handOver',
 } as const
@@ -153,9 +164,10 @@ export type Input =
    */
   | { readonly on: 'vote'; readonly from: PeerId; readonly notification: Notification }
   /**
-   * The election connection to a member broke, or was restored. After `peerDown`, consensus stops
-   * waiting for that member sooner. After `peerUp`, it sends the member its current vote, and no
-   * longer assumes that the member has the same disk as before.
+   * The election connection to `peer` broke (`peerDown`), or was restored (`peerUp`). After
+   * `peerDown`, this member shortens its waits for that peer, for example in an election. After
+   * `peerUp`, this member sends the peer its current vote. The peer's disk may have been replaced,
+   * so this member no longer assumes that it is the disk that was last synchronised.
    */
   | { readonly on: 'peerDown'; readonly peer: PeerId }
   | { readonly on: 'peerUp'; readonly peer: PeerId }
@@ -165,7 +177,10 @@ export type Input =
   | { readonly on: 'connected'; readonly attempt: number; readonly link: LinkId }
   | { readonly on: 'connectFailed'; readonly attempt: number }
   | { readonly on: 'linkDown'; readonly link: LinkId }
-  /** One packet, or consecutive PROPOSALs, or consecutive REQUESTs. */
+  /**
+   * Packets have arrived on a link. The list holds a single packet, a run of PROPOSALs, or a run of
+   * REQUESTs.
+   */
   | { readonly on: 'packets'; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
   /**
    * A SNAP and its whole snapshot have been received. The snapshot is kept ready, but hasn't
@@ -176,20 +191,24 @@ export type Input =
       readonly link: LinkId
       readonly zxid: Zxid
       /**
-       * Whether the snapshot can be a later state of the local tree (node/tree/continuation.ts).
+       * Whether the snapshot could be a later state of this member's tree.
+       * node/tree/continuation.ts explains the values.
        */
       readonly continues: 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
     }
-  /** A long transfer on this link makes progress. */
+  /** A long transfer on this link is still making progress. */
   | { readonly on: 'progress'; readonly link: LinkId }
   /**
-   * Every appended entry up to here is durable. `isQuick` says that this disk syncs almost
-   * instantly.
+   * All appended entries up to `upTo` are durable. `isQuick` is true if an fsync on this disk is
+   * almost instant.
    */
   | { readonly on: 'durable'; readonly upTo: Zxid; readonly isQuick: boolean }
-  /** All steps of the `persist` with this token are durable and its packets are on their way. */
+  /**
+   * The `persist` effect with this token has finished: all of its changes are durable, and its
+   * packets are being sent.
+   */
   | { readonly on: 'persisted'; readonly token: number }
-  /** A long `persist` makes progress. */
+  /** A long-running `persist` effect is still making progress. */
   | { readonly on: 'persisting' }
   /**
    * The `persist` with this token failed, because the log can't be truncated at the requested zxid.
@@ -205,18 +224,21 @@ export type Input =
   | { readonly on: 'diskFailed'; readonly reason: string }
   /** The tree of this member differs from the leader's at the same transaction. */
   | { readonly on: 'wrongTree' }
-  /** Another history is about to replace everything on disk. */
+  /** A restore is about to replace everything on disk with another history. */
   | { readonly on: 'replaced' }
   /** An administrator has ordered a recovery. It is answered with `recovered`. */
   | { readonly on: 'recover'; readonly order: RecoveryOrder }
   /** Answer to `settle`. */
   | { readonly on: 'settled'; readonly generation: number; readonly state: DurableState }
   | { readonly on: 'alarm'; readonly name: AlarmName }
-  /** Answer to `askOracle`: the oracle's verdict at this moment. */
+  /**
+   * The answer to `askOracle`: whether the oracle currently allows this member to continue without
+   * the other voter.
+   */
   | { readonly on: 'oracle'; readonly token: number; readonly mayLeadAlone: boolean }
   /**
-   * On the leader, the next transactions to propose. A reconfig comes alone, with the `config` that
-   * it proposes.
+   * On the leader, the next transactions to propose. A reconfig must be the only entry, and
+   * `config` is then the configuration that it proposes.
    */
   | { readonly on: 'propose'; readonly entries: readonly Entry[]; readonly config?: Membership }
   /**
@@ -224,8 +246,8 @@ export type Input =
    */
   | { readonly on: 'forward'; readonly packets: readonly QuorumPacket[] }
   /**
-   * On the leader, the pipeline's answer to a learner's REVALIDATE, which asks whether a session is
-   * still valid.
+   * On the leader, the reply to send for a learner's REVALIDATE, which asks whether a session is
+   * still valid. The reply comes from the request pipeline.
    */
   | { readonly on: 'answer'; readonly link: LinkId; readonly packet: QuorumPacket }
   /**

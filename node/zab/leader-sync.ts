@@ -27,8 +27,8 @@ export const SLICE_BYTES: number = 256 * 1024
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
 
 /**
- * A learner gets one extra tick to acknowledge NEWLEADER for every this many bytes of history. With
- * ticks of 2 s, that allows for a link of 1 Mbit/s.
+ * A learner gets extra time to acknowledge NEWLEADER: one tick for every this many bytes of history
+ * that it was sent. With ticks of 2 s, that is enough for a link of 1 Mbit/s.
  */
 const SLOW_BYTES_PER_TICK: number = 256 * 1024
 
@@ -54,11 +54,13 @@ export interface SyncSource {
  */
 type SyncMeans = 'diff' | 'snap'
 
-/** The history on its way to one learner. */
+/** The progress of sending history to one learner. */
 class Transfer {
   /** The kind of synchronisation, or undefined until it is decided. */
   means: SyncMeans | undefined = undefined
-  /** The token for reading the log on the learner's behalf, or -1 if the log isn't being read. */
+  /**
+   * The token of the `readLog` requests for this learner, or -1 if the log isn't being read for it.
+   */
   feed = -1
   isAwaitingLog = false
   /** The last zxid that was sent. */
@@ -70,14 +72,19 @@ export class LearnerSync {
   readonly #core: Core
   readonly #handles: ReadonlyMap<LinkId, LearnerHandle>
   readonly #source: SyncSource
-  /** The transfers, each of which lasts from `begin` until the learner acknowledges NEWLEADER. */
+  /**
+   * The state of each running synchronisation. An entry exists from `begin` until the learner
+   * acknowledges NEWLEADER.
+   */
   readonly #transfers = new WeakMap<LearnerHandle, Transfer>()
   /**
    * Learners whose DIFF failed because the transaction log couldn't be read. They get a snapshot
    * next, because another DIFF would fail at the same place.
    */
   readonly #stranded = new Set<PeerId>()
-  /** Learners that were told to truncate their logs and return for a snapshot. */
+  /**
+   * Learners that were told to truncate their logs. They get a snapshot when they connect again.
+   */
   readonly #truncated = new Set<PeerId>()
 
   constructor(core: Core, handles: ReadonlyMap<LinkId, LearnerHandle>, source: SyncSource) {
@@ -87,9 +94,9 @@ export class LearnerSync {
   }
 
   /**
-   * Begins to synchronise a learner. Each call of `onCatchUp` and `onLogRead` continues the
-   * synchronisation, until the learner is `syncing`, or its link is closed because it must start
-   * again.
+   * Begins to synchronise a learner. Later calls of `onCatchUp` and `onLogRead` continue the work.
+   * The work ends when the learner has been sent NEWLEADER (the phase `syncing`), or when its link
+   * is closed so that it starts again.
    */
   begin(handle: LearnerHandle): void {
     const { history, options } = this.#core
@@ -103,9 +110,9 @@ export class LearnerSync {
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
-      // The common point lets a zkcluster learner see whether it has transactions that this leader
-      // lacks. The learner decides whether to save a copy of its data, or to refuse the snapshot
-      // (`DiskAdmission`).
+      // Also send `common`, the last transaction that both histories should share. From it, a
+      // zkcluster learner can see whether it has transactions that this leader lacks. If it does,
+      // it may save a copy of its data first, or refuse the snapshot (see `DiskAdmission`).
       this.#sendSnapshot(handle, common)
       return
     }
@@ -135,24 +142,27 @@ export class LearnerSync {
   }
 
   /**
-   * Whether a learner must get a snapshot to be safe. An Apache learner tells its leader only the
-   * newest zxid of its log, and a disk of another ensemble may have the same one. So such a learner
-   * gets a snapshot, unless it is known to still have the disk that was synchronised before.
+   * Checks whether a learner needs a snapshot because its history can't be verified. An Apache
+   * learner reports only the last zxid in its log. That proves little, because a log from another
+   * ensemble may end with the same zxid. So an Apache learner gets a snapshot, unless we know that
+   * it still has the same disk as when it was last synchronised.
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
-    // If this leader has `Feature.ancestry` turned off, it trusts the learner's zxid, as an Apache
-    // leader does.
+    // A learner can verify its history only if it has `Feature.ancestry`, so we doubt those that
+    // lack it. If that feature is turned off on this leader, we trust every learner's zxid, as an
+    // Apache leader does.
     const isProofExpected = (options.features & ~features & Feature.ancestry) !== 0
     return isProofExpected && lastLogged > 0n && !survey.hasSameDisk(id)
   }
 
   /**
-   * Sends a snapshot to an Apache learner whose history can't be trusted. Such a learner keeps its
-   * transaction log when it gets a snapshot, and at its next start replays whatever follows the
-   * snapshot. So if its log is longer than ours, we truncate it first, and send the snapshot when
-   * the learner connects again. Returns false if an earlier attempt to truncate that log has had no
-   * effect.
+   * Sends a snapshot to an Apache learner whose history can't be trusted.
+   *
+   * An Apache learner keeps its transaction log when it gets a snapshot. At its next start, it
+   * would replay any log entries that are newer than the snapshot. So if its log is longer than
+   * ours, we first make it truncate the log, and send the snapshot when it connects again. Returns
+   * false if it has been told to truncate before, and its log is still too long.
    */
   #replaceHistory(handle: LearnerHandle, max: Zxid): boolean {
     const { id, lastLogged, link } = handle
@@ -194,9 +204,10 @@ export class LearnerSync {
     const transfer = this.#transferTo(handle)
     if (transfer.means === undefined) {
       const peer = handle.lastLogged
-      // A learner with a transaction that is not in our log would have to truncate across epochs,
-      // which Apache learners cannot do. A zxid with the counter 0 isn't a transaction. It means
-      // that the learner has everything before that epoch.
+      // Send a snapshot if the learner's last transaction isn't in our log. Without one, the
+      // learner would have to truncate across epochs, which Apache learners can't do. No snapshot
+      // is needed if the learner's last zxid has the counter 0. Such a zxid isn't a transaction,
+      // but means that the learner has everything before that epoch.
       const common =
         slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, entry: slice.baseEntry }
       if (slice === undefined || (slice.base !== peer && counterOf(peer) !== 0)) {
@@ -232,7 +243,10 @@ export class LearnerSync {
     return true
   }
 
-  /** Sends ANCESTRY, except to Apache's learners, which don't understand it. */
+  /**
+   * Sends an ANCESTRY packet, with which the learner can compare its history with ours. Apache
+   * learners don't get the packet, because they don't understand it.
+   */
   #sendAncestry(handle: LearnerHandle, { zxid, entry }: CommonPoint): void {
     const { disk, options, survey } = this.#core
     const features = handle.features & options.features
@@ -252,11 +266,12 @@ export class LearnerSync {
     this.#sendAncestry(handle, common)
     const { history, options } = this.#core
     const max = this.#source.committedTo()
-    // The snapshot itself must hold every transaction that may be committed. The learner may have
-    // acknowledged such transactions, and the snapshot replaces the log that holds them. If they
-    // were sent after the snapshot, a crash of the learner in between would lose them. So a leader
-    // that is not established yet applies its uncommitted transactions to its tree before it sends
-    // the snapshot, as Apache's always does.
+    // A leader that isn't established yet first applies its uncommitted transactions to its tree,
+    // so that the snapshot includes them. An Apache leader always does that.
+    //
+    // The reason is that these transactions may have been committed, and the learner may have
+    // acknowledged them. The snapshot replaces the learner's log, which holds them. If they were
+    // sent after the snapshot, the learner could crash before they arrive, and would lose them.
     const tail = history.deliverTo(max)
     if (tail.length > 0) this.#core.emit({ do: 'deliverEarly', entries: tail })
     invariant(history.delivered === max, 'a snapshot is of all that is committed')
@@ -278,9 +293,9 @@ export class LearnerSync {
   }
 
   /**
-   * Whether a synchronisation may begin now. Observers beyond the limit must connect again later.
-   * Voters are always served, because the quorum needs them. This corresponds to Apache's sync
-   * throttler.
+   * Checks whether a synchronisation may begin now, like Apache's sync throttler. If too many of
+   * the same kind are running, an observer is disconnected and must connect again later. Voters are
+   * always served, because the quorum needs them.
    */
   #mayBegin(handle: LearnerHandle, means: SyncMeans): boolean {
     const { diffSyncsMax, snapSyncsMax } = this.#core.options
@@ -307,8 +322,9 @@ export class LearnerSync {
       link: handle.link,
       after,
       upTo: this.#core.history.base,
-      // Apply the size limit only before the kind of synchronisation is decided. Once a DIFF has
-      // begun, it is too late to switch to a snapshot.
+      // With `isLimited`, the read gives up if a snapshot would be cheaper than a DIFF. Allow that
+      // only until the kind of synchronisation is decided. Once a DIFF has begun, it is too late to
+      // switch to a snapshot.
       isLimited: transfer.means === undefined,
       maxEntries: this.#core.options.sliceCount,
       maxBytes: SLICE_BYTES,
@@ -335,9 +351,10 @@ export class LearnerSync {
   }
 
   /**
-   * Sends the learner the next slice of history from memory. After the last committed transaction,
-   * it also sends the uncommitted proposals and NEWLEADER, and marks the learner as `syncing`. All
-   * of that happens in one step, so the learner misses no new proposal.
+   * Sends the learner the next slice of history from memory. If the slice reaches the last
+   * committed transaction, this method also sends the uncommitted proposals and NEWLEADER, and
+   * marks the learner as `syncing`. All of that happens synchronously, so the learner misses no new
+   * proposal.
    */
   #continue(handle: LearnerHandle): void {
     if (handle.phase !== 'catchingUp') return
@@ -379,8 +396,9 @@ export class LearnerSync {
     // all of it.
     const extraTicks = Math.floor(this.#transferTo(handle).sentBytes / SLOW_BYTES_PER_TICK)
     handle.newLeaderSent(syncedTo, this.#core.options.initLimitTicks + extraTicks)
-    // Learners activate the configuration that NEWLEADER names. An observer doesn't get uncommitted
-    // proposals, so it must not be given the configuration of an open reconfig.
+    // A learner activates the configuration that it gets with NEWLEADER. If a reconfig isn't
+    // committed yet, an observer must get the committed configuration instead of the proposed one,
+    // because observers don't receive uncommitted proposals.
     const isOpen = isOpenReconfig(members.lastSeen, syncedTo)
     const named = handle.isObserver && isOpen ? members.committed : members.lastSeen
     const config = utf8Bytes(printMembership(named))

@@ -1,12 +1,12 @@
 /**
- * Decides when a learner gives up a leader that has fallen silent (decision 18). Leaving only helps
- * if the other voters can elect another leader. So a learner that has heard nothing for half of the
- * time limit asks the other voters whether they still hear the leader. At the limit, it leaves if a
- * quorum of them doubts the leader too or has no leader. Without such a quorum, initLimit and
- * syncLimit apply as they do in Apache.
+ * Decides when a learner abandons a leader that has fallen silent (decision 18). Leaving only helps
+ * if the other voters can elect another leader. So after half of the leader's timeout has passed in
+ * silence, the learner asks the other voters whether they still hear the leader. When the timeout
+ * ends, the learner leaves if a quorum of voters has also lost touch with the leader or doesn't
+ * follow it. Without such a quorum, initLimit and syncLimit apply as they do in Apache.
  *
- * Time is measured by counting how often this member's own alarm fires, so a pause of its own
- * process doesn't count as the leader's silence.
+ * The learner measures time by counting how many times its own timer has fired. So a pause of its
+ * own process doesn't count as silence of the leader.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
@@ -25,19 +25,22 @@ const DOUBT_CHECKS = LIMIT_CHECKS / 2
  */
 const ANSWER_CHECKS = 2
 /**
- * A link counts as quiet after this many checks without a packet. A working link carries a ping at
- * every second check, or a little later.
+ * The link to the leader counts as quiet after this many checks without a packet. On a working
+ * link, a ping arrives about every two checks.
  */
 const QUIET_CHECKS = 3
 
-/** What another voter has said about the leader during the present silence. */
+/** What another voter has said about the leader since the leader fell silent. */
 interface Opinion {
-  /** `elsewhere` means that the voter is looking for a leader, or follows a different one. */
+  /**
+   * The voter's opinion of the leader. `elsewhere` means that the voter is looking for a leader, or
+   * follows a different one.
+   */
   readonly kind: 'trusts' | 'doubts' | 'elsewhere'
   readonly atCheck: number
 }
 
-/** What the watch needs from its learner. */
+/** What `LeaderWatch` needs from its learner. */
 interface Watched {
   /**
    * Whether the learner is waiting for its own disk, in which case the silence isn't the leader's
@@ -47,8 +50,9 @@ interface Watched {
   /** Whether the learner has no connection to the leader's quorum port yet. */
   isConnecting(): boolean
   /**
-   * Whether the learner is served by a follower (an observer master), in which case it can move
-   * without disturbing other members.
+   * Whether the learner is an observer that gets its transactions from a follower (an observer
+   * master). Such an observer can switch to another observer master without disturbing other
+   * members.
    */
   hasMaster(): boolean
   /** Opens a second connection to the leader. Call `onReached` if that succeeds. */
@@ -62,7 +66,8 @@ export class LeaderWatch {
   readonly #opinions = new Map<PeerId, Opinion>()
   #isServed = false
   /**
-   * The `leader.timeoutMs` that the leader states in its pings. Apache and version 0.4 state none.
+   * The value of `leader.timeoutMs` that the leader sends in its pings. It is undefined for Apache
+   * and zkcluster 0.4, which don't send one.
    */
   #statedMs: number | undefined = undefined
   /**
@@ -72,17 +77,20 @@ export class LeaderWatch {
   #isLeaderStuck = false
   #hasHeard = false
   /**
-   * `#silentChecks` counts the checks since the leader last showed that it works. `#quietChecks`
-   * counts those since anything last arrived on its link.
+   * `#silentChecks` counts the checks since the leader last showed that it is working.
+   * `#quietChecks` counts the checks since anything at all arrived from the leader.
    */
   #silentChecks = 0
   #quietChecks = 0
-  /** True if the leader has proved to be alive and reachable since the current silence began. */
+  /** True if the leader has shown that it is alive and reachable since it last fell silent. */
   #isBack = false
-  /** The number of checks during the current silence at which the network may have been down. */
+  /** How long a suspected network outage has kept the leader silent, counted in checks. */
   #outageChecks = 0
   #durable: Zxid
-  /** The last logged and the last delivered zxid at the previous check. */
+  /**
+   * `#last` is the last logged zxid, and `#delivered` is the last committed one. Both are recorded
+   * at each check.
+   */
   #last: Zxid
   #delivered: Zxid
 
@@ -108,7 +116,7 @@ export class LeaderWatch {
     this.#core.emit({ do: 'setAlarm', name: AlarmName.watch, afterMs })
   }
 
-  /** Called when the leader has a quorum, and this member's log is durable. */
+  /** Called once the leader has a quorum and this member's log is durable. */
   onServed(): void {
     this.#isServed = true
     this.#durable = this.#core.history.last
@@ -122,13 +130,16 @@ export class LeaderWatch {
     if (type !== PacketType.ping && type !== PacketType.upToDate) return
     const notes = readPingNotes(authinfo)
     this.#statedMs = notes['leader-timeout']
-    // An Apache leader doesn't report that it is stuck, so we infer that from proposals that stay
+    // An Apache leader doesn't report that it is stuck. We consider it stuck if proposals stay
     // uncommitted.
     const hasOpen = this.#isServed && this.#core.history.undelivered > 0
     this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
 
-  /** Called when a part of a snapshot or packet arrives, or the leader's machine accepts a probe. */
+  /**
+   * Called when part of a snapshot or packet arrives, or when the leader's machine accepts the test
+   * connection from `probe`.
+   */
   onReached(): void {
     this.#isLeaderStuck = false
     this.#hasHeard = true
@@ -147,7 +158,9 @@ export class LeaderWatch {
     return !this.#hasLife && this.#isGivenUp
   }
 
-  /** Returns whether to give up the leader. */
+  /**
+   * Runs the periodic check on the leader. Returns true if the learner should abandon the leader.
+   */
   onAlarm(): boolean {
     this.start()
     const { history } = this.#core
@@ -173,8 +186,8 @@ export class LeaderWatch {
   }
 
   /**
-   * Called when the leader proves to be alive and reachable. Its links may just be recovering from
-   * an outage.
+   * Called when the leader turns out to be alive and reachable after a silence. The silence may
+   * have been a network outage, and the leader's connections may still be recovering from it.
    */
   #onBack(): void {
     if (!this.#isBack) this.#outageChecks = this.#silentChecks
@@ -182,8 +195,8 @@ export class LeaderWatch {
   }
 
   /**
-   * The number of checks without a sign of progress after which this member gives up the leader. An
-   * Apache leader that still sends pings gets the whole of syncLimit.
+   * The number of checks without a sign of progress after which this member may abandon the leader.
+   * If the leader runs Apache and still sends pings, the checks add up to at least syncLimit.
    */
   get #limitChecks(): number {
     const { syncLimitTicks, tickTimeMs } = this.#core.options
@@ -198,16 +211,20 @@ export class LeaderWatch {
   get #limitMs(): number {
     const { failedLeaders, options } = this.#core
     if (!this.#isServed) return failedLeaders.patienceMs
-    // A leader that states no timeout pings only every half tick, so allow it at least two ticks.
+    // A leader that doesn't announce its timeout sends only one ping every half tick, so wait at
+    // least two ticks for it.
     return this.#statedMs ?? Math.max(options.leaderTimeoutMs, 2 * options.tickTimeMs)
   }
 
-  /** Whether the time since the last check gives no reason to doubt the leader. */
+  /**
+   * Whether the learner has no reason to suspect the leader, judging by what has happened since the
+   * last check.
+   */
   get #hasLife(): boolean {
     if (this.#learner.isBusy()) return true
     if (!this.#hasHeard || !this.#isLeaderStuck) return this.#hasHeard
-    // Don't blame the leader if this member is late with its own acknowledgements, because any
-    // other leader would be stuck too.
+    // Don't blame the leader if this member's own acknowledgements are late, because they would
+    // hold up any other leader too.
     const { delivered } = this.#core.history
     const isLate = this.#isServed && this.#last > delivered && this.#last > this.#durable
     return delivered > this.#delivered || isLate
@@ -216,14 +233,14 @@ export class LeaderWatch {
   #ask(): void {
     const { contacts, isObserver, me, members, voting } = this.#core
     // Be more patient with an Apache leader, because its administrator has chosen syncLimit to
-    // allow for garbage collection pauses. Such a leader only counts as silent if its machine
-    // accepts no connection either.
+    // allow for garbage collection pauses. Open a test connection to such a leader. If the
+    // connection succeeds, the leader's machine is up, and the leader doesn't count as silent.
     const isProbed = this.#isUnstated && this.#quietChecks >= QUIET_CHECKS
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
     const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
     if (isObserver) {
-      // Ask with a vote that says that this member is looking for a leader, because both Apache's
-      // voters and ours answer such a vote from an observer.
+      // To find out which leader the voters follow, an observer sends them a vote in the state
+      // LOOKING. Both Apache and zkcluster voters answer such a vote from an observer.
       this.#core.notify(members.voters, this.#core.ownVote(), SenderState.looking, stance)
       return
     }
@@ -234,8 +251,9 @@ export class LeaderWatch {
   #opinionOf(id: PeerId): Opinion['kind'] | undefined {
     const opinion = this.#opinions.get(id)
     if (opinion === undefined) return undefined
-    // An opinion normally expires, but not if it comes from a member that can't be asked again.
-    // Such members send votes only while they look for a leader, and at growing intervals.
+    // A voter's opinion of the leader normally expires. It doesn't if the voter runs Apache or an
+    // old zkcluster version, because we can't ask such a voter again. Such a voter sends votes only
+    // while it looks for a leader, and at growing intervals.
     const isRecent = this.#silentChecks - opinion.atCheck <= ANSWER_CHECKS
     return isRecent || this.#core.contacts.givesNoStance(id) ? opinion.kind : undefined
   }
@@ -252,11 +270,12 @@ export class LeaderWatch {
     if (this.#silentChecks < this.#limitChecks) return false
     if (this.#learner.hasMaster()) return !this.#isCutOff
     if (this.#isQuorum(id => this.#opinionOf(id) === 'elsewhere')) return true
-    // After a network outage, give the leader extra time, because its link may be the last to
-    // recover. TCP doubles its pause between retransmissions, so the recovery can take as long as
-    // the outage itself.
+    // After a network outage, give the leader extra time, because the connection to it may be the
+    // last to recover. TCP doubles its pause after each retransmission, so a connection can stay
+    // silent for up to twice the length of the outage.
     if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
-    // A leader's own doubt counts only if this member can't even connect to it.
+    // The leader itself reports `doubts` when it is stuck. Its report counts towards the quorum
+    // only if this member can't even connect to the leader.
     const isShutOut = this.#learner.isConnecting()
     return this.#isQuorum(id => {
       const opinion = this.#opinionOf(id)
@@ -265,8 +284,9 @@ export class LeaderWatch {
   }
 
   /**
-   * Whether this member and the given voters are a quorum, or could be one with the oracle's
-   * permission.
+   * Checks whether this member forms a quorum together with the voters for which `has` returns
+   * true. If there are two voters and an oracle (`oraclePath`), this member alone counts as a
+   * quorum.
    */
   #isQuorum(has: (id: PeerId) => boolean): boolean {
     const { me, members, options } = this.#core

@@ -1,7 +1,8 @@
 /**
- * The leader: discovery and synchronisation (quorum.md "Discovery and synchronisation"), then
- * broadcast (quorum.md "Broadcast"). It first makes its acceptedEpoch durable. Once a quorum has
- * accepted the same epoch, it makes its currentEpoch durable. It serves clients only after that.
+ * The leader's role. It begins with discovery and synchronisation (quorum.md "Discovery and
+ * synchronisation"), and continues with broadcast (quorum.md "Broadcast"). The leader first makes
+ * its acceptedEpoch durable. When a quorum has accepted the same epoch, the leader makes its
+ * currentEpoch durable. It serves no clients before that.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { epochOf, isPlausibleEpoch, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
@@ -33,7 +34,7 @@ import { SyncRequests } from './sync-requests.ts'
 
 export class Leader {
   readonly #core: Core
-  /** Every open link, and the current link of each member. */
+  /** `#links` has every open link to a learner. `#handles` has the current link of each member. */
   readonly #links = new Map<LinkId, LearnerHandle>()
   readonly #handles = new Map<PeerId, LearnerHandle>()
   readonly #proposal: EpochProposal
@@ -228,8 +229,8 @@ export class Leader {
         this.#onAck(handle, received.zxid)
         return
       case PacketType.ping:
-        // A ping from a learner that is being synchronised shows that it is still writing the
-        // history that it was sent, so keep waiting for it.
+        // A learner that is being synchronised sends pings while it is still writing the history to
+        // its disk, so keep waiting for it.
         if (handle.phase === 'syncing') this.#onHistoryMoves()
         if (handle.phase !== 'upToDate') return
         handle.pingAnswered(!isLowOnSpace(received))
@@ -298,19 +299,20 @@ export class Leader {
       return
     }
     if (this.#proposal.decided === undefined) {
-      // Record the accepted epoch of every learner, even an observer, because it may be a voter in
-      // the proposed configuration. A member that votes in no configuration can make the new epoch
-      // higher, but does not count towards the quorum (ZOOKEEPER-2959).
+      // Record the accepted epoch of every learner. This includes observers, because an observer
+      // may be a voter in the proposed configuration. The new epoch will be higher than every
+      // recorded one, but only voters count towards the quorum that decides it (ZOOKEEPER-2959).
       if (this.#proposal.offer(handle.id, accepted, members.rules)) this.#accept()
       return
     }
     if (this.#phase !== 'accepting') this.#offer(handle)
-    // As long as a quorum can commit, don't end the epoch for a single voter that can't join it.
-    // That voter observes until the next epoch.
+    // As long as a quorum can commit, don't end the epoch just because one voter can't join it.
+    // That voter acts as an observer until the next epoch.
     if (this.isEstablished && this.#broadcast.canCommit) return
-    // Start a new epoch if this voter can't join the current one. That is the case if it has
-    // promised a later epoch. It is also the case if its ACKEPOCH for this epoch was lost with its
-    // link, because a promise counts only the first time.
+    // Start a new epoch if this voter can't join the current one. That happens if the voter has
+    // accepted a later epoch. It also happens if the voter has accepted this epoch, but its
+    // ACKEPOCH was lost when its link broke. The voter would send ACKEPOCH again, but only the
+    // first one for an epoch counts towards the quorum.
     const isLost = this.#phase === 'promises' && !this.#promises.has(handle.id)
     if (
       members.isVoter(handle.id) &&
@@ -348,8 +350,8 @@ export class Leader {
     if (this.#phase === 'promises' && currentEpoch !== -1) {
       if (isAhead({ currentEpoch, lastZxid: received.zxid }, this.#summary)) {
         this.#close(handle, 'has history that this member lacks')
-        // A voter with a newer history should be the leader instead of this member, unless that
-        // voter has just failed to lead.
+        // Step down so that the voter with the newer history can lead. Don't step down if that
+        // voter has recently tried to lead and failed.
         const { failedLeaders, members } = this.#core
         const isBetter = members.isVoter(handle.id) && !failedLeaders.has(handle.id)
         if (isBetter) this.#core.leave(`${handle.id} is ahead`)
@@ -372,10 +374,11 @@ export class Leader {
   }
 
   /**
-   * Chooses the ensemble id, which is this member's, a follower's, or a new one. If this disk has
-   * an id, the leader never adopts a follower's instead, because that follower would mistake the
-   * matching id for proof of a common history. No new id is chosen if the quorum includes an Apache
-   * member. Apache members don't store the id, so the next leader might not know it.
+   * Chooses the ensemble id: this member's own id, a follower's id, or a new one. If this member
+   * has an id, it never adopts a different id from a follower. That follower would then see its own
+   * id on the leader, and wrongly conclude that they share a history. No new id is created if the
+   * quorum includes an Apache member. Apache members don't store the id, so the next leader might
+   * not know it.
    */
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core
@@ -408,8 +411,8 @@ export class Leader {
   }
 
   /**
-   * Gives the configuration a version if it has none yet. The first configuration of an ensemble
-   * gets the zxid at which the current epoch begins.
+   * Gives the configuration a version if it has none yet, as in a new ensemble. The version is the
+   * zxid at which the current epoch begins.
    */
   #nameConfig(): void {
     const { members } = this.#core
@@ -559,16 +562,16 @@ export class Leader {
     this.#links.delete(link)
     this.#syncs.forget(link)
     if (this.#handles.get(handle.id) === handle) this.#handles.delete(handle.id)
-    // Update the broadcast only if this link was part of it. A connection that merely tested the
-    // port never was.
+    // Update the list of links that get new transactions, but only if this link was on it. A
+    // connection that merely tested the port never was.
     if (handle.isAtLeast('syncing')) this.#broadcast.refresh()
     if (handle.isAtLeast('synced')) this.#leadership.onLinkLost(handle.id)
   }
 
   /**
-   * Called when a learner has received another part of a long history. While the transfer makes
-   * progress, the leader waits for its quorum beyond initLimit. Learners that are already
-   * synchronised send nothing meanwhile, so they aren't timed out either.
+   * Called when a learner has received another part of a long history. As long as the transfer
+   * makes progress, the leader keeps waiting for its quorum, even beyond initLimit. Learners that
+   * are already synchronised send nothing during this wait, so their timeouts are restarted too.
    */
   #onHistoryMoves(): void {
     if (this.isEstablished) return

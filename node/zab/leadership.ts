@@ -13,14 +13,14 @@ import { Oracle } from './oracle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { APPOINTED_ROUND } from './vote.ts'
 
-/** What `Leadership` asks of the leader. */
+/** What `Leadership` needs from the leader. */
 interface LeaderState {
   phase(): LeaderPhase
   isEstablished(): boolean
   isSynced(id: PeerId): boolean
   /** Whether the members that acknowledge proposals form a quorum. */
   canCommit(): boolean
-  /** Continues with whatever was waiting for a quorum, because there may be one now. */
+  /** Resumes the work that was waiting for a quorum, because there may be a quorum now. */
   proceed(): void
 }
 
@@ -36,12 +36,14 @@ export class Leadership {
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
   /**
-   * True if this leader has no quorum, and keeps its role only because of `#areVotersOnTheirWay`.
+   * True if this leader has no quorum, and keeps its role only because voters are probably still
+   * connecting (`#areVotersOnTheirWay`).
    */
   #isHoldingOn = false
   readonly #oracle: Oracle
   /**
-   * True if the oracle's last answer allowed this member to lead without the other of two voters.
+   * True if the oracle's last answer allowed this member to lead alone in an ensemble of two
+   * voters.
    */
   #isAlone: boolean
   #halfTicks = 0
@@ -65,15 +67,16 @@ export class Leadership {
   }
 
   /**
-   * Notes a voter that doesn't follow this leader, and checks whether a quorum is still possible.
+   * Handles a vote. If the sender doesn't follow this leader, the leader records that and checks
+   * whether it can still get a quorum.
    */
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
     if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
-    // Ignore this vote during the first half tick of a leader that was appointed rather than
-    // elected. Apache's members look for a leader after a hand-over, and learn of the successor
-    // from the answers to their votes. If our answer doesn't make such a member join, it sends its
-    // vote again.
+    // If this leader was appointed in a hand-over rather than elected, ignore the vote during the
+    // first half tick. Apache members start an election after a hand-over. They learn about the new
+    // leader from the answers to their votes, so the sender will probably join. If it doesn't, it
+    // will send its vote again.
     if (this.#isAppointed && this.#halfTicks === 0 && !this.#leader.isEstablished()) return
     this.#searching.add(id)
     if (this.#isHoldingOn) this.#checkQuorum()
@@ -100,8 +103,8 @@ export class Leadership {
   onLinkLost(id: PeerId): void {
     if (this.#core.members.isVoter(id)) this.#lost.add(id)
     if (!this.#leader.isEstablished() || this.#isFollowed) return
-    // Voters that were looking have been told that this leader has a quorum, so assume that they
-    // are connecting.
+    // `#searching` holds the voters that were last heard without this leader. This leader has since
+    // told them that it has a quorum, so assume that they are now connecting to it.
     this.#searching.clear()
     const afterMs = this.#core.options.tickTimeMs / 4
     this.#core.emit({ do: 'setAlarm', name: AlarmName.quorum, afterMs })
@@ -112,15 +115,16 @@ export class Leadership {
   }
 
   /**
-   * Called when an operation waits for a quorum. A member that leads alone asks the oracle again
-   * for each operation.
+   * Asks the oracle again if this member leads without the other voter. Call this each time an
+   * operation waits for a quorum.
    */
   consult(): void {
     if (this.#isAlone && !this.#isAccompanied) this.#oracle.ask()
   }
 
   onVerdict(token: number, mayLeadAlone: boolean): void {
-    // The other voter may have connected while the oracle was asked.
+    // Ignore the oracle's answer if it is outdated, or if the other voter has connected since we
+    // asked.
     if (!this.#oracle.takes(token) || this.#isAccompanied) return
     const { me } = this.#core
     const phase = this.#leader.phase()
@@ -131,8 +135,8 @@ export class Leadership {
         this.#core.leave('no other voter follows, and the oracle does not speak for it')
       }
     } else if (!wasAlone && (phase === 'accepting' || phase === 'promises')) {
-      // Step down to begin a new epoch. The other voter has not promised the current one, so it
-      // could begin an epoch with the same number itself (see `loneEpoch`).
+      // Step down to begin a new epoch. The other voter hasn't accepted the current epoch, so it
+      // could later begin its own epoch with the same number (see `loneEpoch`).
       this.#core.leave('an epoch without the other voter is needed', me)
     } else {
       if (!wasAlone) this.#core.note('leads without the other voter', { why: 'the oracle says 1' })
@@ -150,9 +154,10 @@ export class Leadership {
   }
 
   /**
-   * Whether voters are probably still connecting. After a hand-over, the new leader's first quorum
-   * may depend on the former leader, which may exit while distant voters are still connecting. The
-   * new leader then keeps its role, because an election would only make those voters start over.
+   * Whether enough voters to form a quorum are probably still connecting. This matters after a
+   * hand-over. The former leader may be part of the new leader's first quorum, and may then exit
+   * while distant voters are still connecting. The new leader has no quorum at that moment, but
+   * keeps its role, because an election would only make those voters start over.
    */
   get #areVotersOnTheirWay(): boolean {
     const { contacts, members, options } = this.#core

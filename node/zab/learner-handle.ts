@@ -39,11 +39,11 @@ export interface Introduction {
   readonly id: PeerId
   readonly isObserver: boolean
   readonly features: number
-  /** The id of the ensemble that its data belongs to, or 0 if it is unknown. */
+  /** The id of the ensemble that the learner's data belongs to, or 0 if it is unknown. */
   readonly ensembleId: bigint
   /** A number that distinguishes two processes with the same server id, or 0 if it is unknown. */
   readonly processId: bigint
-  /** Version of the configuration that it knows. */
+  /** The version of the configuration that the learner knows. */
   readonly configVersion: bigint
 }
 
@@ -100,22 +100,24 @@ export class LearnerHandle {
   #acked: Zxid = NO_ZXID
   #hasSpace = true
   /**
-   * A zxid that the leader is waiting for this learner to acknowledge, and for how many half ticks
-   * it has waited. The zxid was the end of the leader's log when the wait began.
+   * `#awaited` is a zxid that the learner has yet to acknowledge. It was the last one in the
+   * leader's log when the wait began. `#awaitedHalfTicks` is how long the leader has waited for
+   * that ack.
    */
   #awaited: Zxid = NO_ZXID
   #awaitedHalfTicks = 0
   #confirmedRound = 0
   /**
    * Set if another process has connected with this learner's id. `resets` is the value of
-   * `Silence.resets` at that moment, so we can tell whether this learner has sent anything since.
+   * `Silence.resets` at that moment. That counter rises when this learner is heard from, so a
+   * higher value shows that the learner is still alive.
    */
   #rival: { readonly processId: bigint; readonly resets: number } | undefined = undefined
-  /** Rounds of the pings in flight, oldest first. */
+  /** The round number of each unanswered ping, oldest first. */
   readonly #pings: number[] = []
   /**
-   * The number of unanswered pings that were sent after those in `#pings`. We don't know their
-   * rounds, so their answers don't confirm any round.
+   * The number of unanswered pings that were sent after those in `#pings`. Their round numbers
+   * weren't recorded, so their answers don't advance `confirmedRound`.
    */
   #furtherPings = 0
 
@@ -158,13 +160,17 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether the learner's disk has space for more writes as far as is known, so that it could lead.
+   * Whether the learner's disk has space for more writes, which it would need as leader. This is
+   * true until the learner reports otherwise.
    */
   get hasSpace(): boolean {
     return this.#hasSpace
   }
 
-  /** Number of the latest round of pings that it answered. */
+  /**
+   * The leader numbers its rounds of pings. This is the number of the latest round that the learner
+   * has answered.
+   */
   get confirmedRound(): number {
     return this.#confirmedRound
   }
@@ -188,8 +194,8 @@ export class LearnerHandle {
   }
 
   /**
-   * Records that the history up to `syncedTo` is sent, and the learner has `limitTicks` to
-   * acknowledge it.
+   * Records that NEWLEADER and the history up to `syncedTo` have been sent. The learner has
+   * `limitTicks` to acknowledge them.
    */
   newLeaderSent(syncedTo: Zxid, limitTicks: number): void {
     this.#enter('syncing')
@@ -202,8 +208,8 @@ export class LearnerHandle {
   }
 
   /**
-   * Records that UPTODATE was sent. The learner had nothing to send before, so its silence counts
-   * from now.
+   * Records that UPTODATE was sent, and restarts the timer that detects a silent learner. Silence
+   * before this point doesn't count, because the learner had nothing to send.
    */
   upToDateSent(limitTicks: number): void {
     this.#enter('upToDate')
@@ -216,9 +222,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether `former` is another process with the same id, and may be alive. An open link doesn't
-   * prove that it is alive, because the link of a crashed machine stays open too, so it must have
-   * been heard recently.
+   * Whether `former` is another process with the same id, and may still be alive. `former` counts
+   * as alive only if it has sent something recently. An open link isn't enough, because the link of
+   * a crashed machine stays open too.
    */
   mayBeDuplicateOf(former: LearnerHandle): boolean {
     const { processId } = this.#introduction
@@ -227,9 +233,10 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether this learner has sent anything since `rival` first connected with the same id. Until it
-   * has, the rival may be the same learner after a quick restart. The rival is refused for now, but
-   * it connects again, and replaces this link if this learner has stayed silent.
+   * Checks whether this learner has sent anything since `rival` first connected with the same id.
+   * If it hasn't, `rival` may be this same learner after a quick restart. In both cases the leader
+   * refuses `rival` for now. If this learner stays silent, a later connection from `rival` replaces
+   * this link.
    */
   isAliveBeside(rival: LearnerHandle): boolean {
     const { processId } = rival.#introduction
@@ -251,15 +258,15 @@ export class LearnerHandle {
     return (this.phase === 'synced' || this.phase === 'upToDate') && this.acked >= zxid
   }
 
-  /** Whether its log is known to reach `zxid`. */
+  /** Whether the learner's log is known to reach `zxid`. */
   hasSynced(zxid: Zxid): boolean {
     return this.isAtLeast('synced') && (this.acked >= zxid || this.#syncedTo >= zxid)
   }
 
   /**
-   * Called every half tick. Returns whether the learner answers pings, but has taken longer than
-   * `limitTicks` to log a proposal. That counts as stalled even if a quorum of other members has
-   * committed the proposal (quorum.md "Liveness").
+   * Called every half tick. Returns whether the learner is stalled: it answers pings, but has taken
+   * longer than `limitTicks` to log a proposal. This applies even if the proposal was committed by
+   * a quorum of other members (quorum.md "Liveness").
    */
   isStalled(lastLogged: Zxid, limitTicks: number): boolean {
     if (this.isObserver || this.phase !== 'upToDate') return false
@@ -274,8 +281,9 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
-    // Answers are matched to pings by their order. So once a ping goes unrecorded, record no later
-    // ping until that one has been answered, or the answers would be matched to the wrong rounds.
+    // Answers are matched to pings by their order. When `#pings` is full, further pings are only
+    // counted. Recording resumes only after all counted pings have been answered. Otherwise answers
+    // would be matched to the wrong rounds.
     if (this.#pings.length < PINGS_MAX && this.#furtherPings === 0) this.#pings.push(round)
     else this.#furtherPings++
   }

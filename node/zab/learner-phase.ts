@@ -2,11 +2,11 @@
 export type LearnerPhase =
   /** The learner is trying to reach the leader. */
   | 'connecting'
-  /** FOLLOWERINFO or OBSERVERINFO is sent. */
+  /** The learner has sent FOLLOWERINFO or OBSERVERINFO. */
   | 'registered'
-  /** acceptedEpoch is being made durable; ACKEPOCH follows when it is. */
+  /** The learner is writing acceptedEpoch, and sends ACKEPOCH when that file is durable. */
   | 'promising'
-  /** ACKEPOCH is sent: DIFF, TRUNC or SNAP comes next. */
+  /** The learner has sent ACKEPOCH, and waits for DIFF, TRUNC or SNAP. */
   | 'promised'
   /** The learner collects the history up to NEWLEADER. */
   | 'syncing'
@@ -17,6 +17,8 @@ export type LearnerPhase =
   | 'logging'
   /** The learner has acknowledged NEWLEADER, and waits for UPTODATE. */
   | 'acked'
-  /** UPTODATE has come: committed transactions are delivered, slice by slice. */
+  /**
+   * UPTODATE has arrived. The learner applies the committed transactions to its tree, in batches.
+   */
   | 'delivering'
   | 'serving'

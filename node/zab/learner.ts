@@ -1,8 +1,8 @@
 /**
- * What follower and observer share: finding the leader, promising the epoch and synchronising
- * (quorum.md "Discovery", quorum.md "Learner synchronisation"). After NEWLEADER, `Follower` or
- * `Observer` handles the proposals and commits. Before UPTODATE nothing is delivered and no client
- * is served.
+ * The logic that followers and observers share: connecting to the leader, accepting its epoch and
+ * synchronising (quorum.md "Discovery", quorum.md "Learner synchronisation"). After NEWLEADER,
+ * `Follower` or `Observer` handles the proposals and commits. Until UPTODATE, the learner applies
+ * no transactions and serves no clients.
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -46,9 +46,10 @@ import { SyncBuffer } from './sync-buffer.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /**
- * The time that `expectSignOfLife` allows for one message on a connection that is already open. It
- * applies only while the learner is connecting to a leader that isn't known to be up. If that
- * leader is merely slow, the learner finds it again in the next election.
+ * The time that one message may take on an open connection. `expectSignOfLife` computes its
+ * deadline from this time, while the learner is connecting to a leader that may be down. If that
+ * leader misses the deadline only because it is slow, the learner finds it again in the next
+ * election.
  */
 const ONE_WAY_MS = 500
 
@@ -64,14 +65,17 @@ export class Learner {
   /** Serves observers while this member follows. */
   #master: ObserverMaster | undefined = undefined
   #servedBy: PeerId | undefined = undefined
-  /** True if the observer master is an Apache member. */
+  /**
+   * True if this member is served by an observer master that runs Apache ZooKeeper. Such a master
+   * may start serving before it has applied all transactions of earlier epochs.
+   */
   #isMasterSlow = false
   /**
-   * Whether this member may send pings before it has acknowledged NEWLEADER. Apache's leader
-   * expects nothing but the ack at that point.
+   * Whether the leader accepts pings from this member before the ack of NEWLEADER. An Apache leader
+   * doesn't, because it expects the ack as the next packet.
    */
   #takesEarlyPings = false
-  /** True if more of the history has been written since the last check. */
+  /** True if more of the leader's history has been written to disk since the last half tick. */
   #hasPersisted = false
   #phase: LearnerPhase = 'connecting'
   #link: LinkId = -1
@@ -135,9 +139,10 @@ export class Learner {
   }
 
   /**
-   * Sets a deadline for a leader that isn't known to be up, because it was appointed or its
-   * election connection has ended. The leader must accept our connection, or announce that it
-   * leads, within the time that `messages` consecutive messages take.
+   * Sets a deadline for a leader that may be down. It is called if the leader was appointed in a
+   * hand-over, or if our election connection to it has ended. The leader must accept our connection
+   * or announce that it leads before the deadline. The deadline allows `ONE_WAY_MS` for each of the
+   * `messages`.
    */
   expectSignOfLife(messages: number): void {
     if (this.#expectsSignOfLife) return
@@ -151,15 +156,18 @@ export class Learner {
     else if (from === this.leader && !this.#watch.isServed) this.#onElected(notification)
   }
 
-  /** Handles a notification from the elected leader, which hasn't served this member yet. */
+  /**
+   * Handles an election notification from the elected leader, before that leader has finished
+   * synchronising this member.
+   */
   #onElected({ round, state }: Notification): void {
     if (state === SenderState.leading) {
       if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
       this.#expectsSignOfLife = false
       return
     }
-    // A learner often knows the result of an election before the leader does. So it is normal that
-    // the leader is still looking in the same round.
+    // A learner often knows the result of an election before the leader does. So a LOOKING
+    // notification from the leader is normal, unless it is from a later election round than ours.
     const own = this.#core.voting.vote.round
     if (own === APPOINTED_ROUND || round <= own || this.#link >= 0) return
     this.#giveUp(`leader ${this.leader} has moved on to another election`)
@@ -177,10 +185,10 @@ export class Learner {
   }
 
   /**
-   * Leaves the leader if this voter is only observing, but the ensemble can't commit without its
-   * acks. An Apache leader counts a voter that only observes towards its quorum, although that
-   * voter acknowledges nothing. If the other voters aren't a quorum without this one, a new epoch
-   * must begin, in which this voter's acks count.
+   * Stops following the leader if this voter is connected as an observer and the ensemble needs its
+   * acks. An observer acknowledges nothing, yet an Apache leader still counts such a voter towards
+   * its quorum. If the other voters aren't a quorum by themselves, that leader can commit nothing.
+   * Leaving forces a new epoch, in which this voter's acks count.
    */
   #leaveIfVoteIsNeeded(): void {
     const { contacts, isObserver, me, members } = this.#core
@@ -236,12 +244,12 @@ export class Learner {
         return
       case 'notTruncated':
         if (input.token !== this.#token) return
-        // The log can't be truncated, so ask for a snapshot, which replaces log and tree in one
-        // step. Emptying the log first would be unsafe: after a crash, the member would vote with a
-        // high epoch but no history.
+        // The log can't be truncated, so ask the leader for a snapshot, which replaces both the log
+        // and the tree in one step. Emptying the log first would be unsafe. After a crash, the
+        // member would vote with a high epoch but without any transactions.
         this.#core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
-        // The history in memory has already been truncated and no longer matches the disk, so
-        // reload it.
+        // The history in memory has already been truncated, but the log on disk hasn't. So leave
+        // the leader, and reload the history from disk.
         this.#core.leave('the log cannot be cut there: asks for everything', undefined, true)
         return
       case 'wrongTree':
@@ -278,8 +286,8 @@ export class Learner {
   }
 
   /**
-   * Opens a connection. Returns the attempt's number, which the input `connected` or
-   * `connectFailed` will carry.
+   * Starts opening a connection, and returns a number that identifies the attempt. The result
+   * arrives later with the same number, as the input `connected` or `connectFailed`.
    */
   #call(isProof: boolean): number {
     const attempt = this.#core.nextNumber()
@@ -293,7 +301,7 @@ export class Learner {
     this.#watch.onReached()
   }
 
-  /** The followers that may serve this observer in the leader's place. */
+  /** Returns the followers that this observer may connect to instead of the leader. */
   #masters(): readonly PeerId[] {
     const { isObserver, members, options } = this.#core
     if (!isObserver || !options.hasObserverMasters) return []
@@ -362,7 +370,8 @@ export class Learner {
   #onAlarm(name: AlarmName): void {
     if (name === AlarmName.connect && this.#phase === 'connecting') this.#connect()
     if (name === AlarmName.handOver && this.#phase === 'connecting') {
-      // The leader may just not know yet that it was appointed, so don't count it as failed.
+      // After a hand-over, the new leader may not know yet that it was appointed. So leave it
+      // without recording it as a failed leader.
       this.#core.leave(`leader ${this.leader} shows no sign of life (connecting)`)
     }
     if (name === AlarmName.watch && this.#watch.onAlarm()) this.#depose()
@@ -376,8 +385,9 @@ export class Learner {
       return
     }
     this.#master?.onTick()
-    // Ping the leader while the write makes progress, because a large snapshot may take longer than
-    // initLimit to write. If the disk hangs, no ping is sent.
+    // Writing a large snapshot to disk may take longer than initLimit. So ping the leader as long
+    // as that write makes progress, to keep the leader from dropping this member. If the disk
+    // hangs, no ping is sent.
     if (this.#hasPersisted && this.#takesEarlyPings && this.#phase === 'logging') {
       this.#core.send([this.#link], packet(PacketType.ping))
     }
@@ -392,8 +402,8 @@ export class Learner {
   }
 
   /**
-   * Leaves a leader that has failed. If it never served this member, the next election prefers
-   * other candidates.
+   * Stops following a leader that has failed. If that leader never finished synchronising this
+   * member, this member prefers other candidates in the next election.
    */
   #giveUp(reason: string): void {
     if (this.#watch.isServed || this.#servedBy !== undefined) this.#core.leave(reason)
@@ -403,8 +413,9 @@ export class Learner {
   #depose(): void {
     if (this.#servedBy !== undefined) {
       const reason = `observer master ${this.#servedBy} is silent (${this.#phase})`
-      // An observer master sends nothing while it searches its log for our history. Count the
-      // silence as a failure if it never served us, so that the next master gets more time.
+      // An observer master sends nothing while it searches its log for the transactions that we
+      // need, so it may only be slow. If it went silent before it had synchronised us, record a
+      // failure. After repeated failures, this member waits longer for the next observer master.
       if (this.#watch.isServed) this.#core.leave(reason)
       else this.#core.leaveFailed(this.#servedBy, reason)
       return
@@ -517,9 +528,9 @@ export class Learner {
     if (this.#admission.asksForSnapshot()) return
     const mustResync = disk.resync !== undefined
     if (received.type === PacketType.diff) {
-      // We need a snapshot, so refuse a DIFF. Applying one to an empty tree would mean deleting the
-      // old history before the new one has arrived, which is safe only if the leader has no history
-      // either.
+      // If this member needs a snapshot to replace its data, refuse a DIFF. Applying the DIFF would
+      // mean deleting our old history before the new history has arrived. That is safe only if the
+      // leader's history is empty (zxid 0), so only that DIFF is accepted.
       if (mustResync && received.zxid !== 0n) this.#core.leave('a DIFF cannot repair this log')
       else if (mustResync) this.#begin(new SyncBuffer('reset', NO_ZXID))
       else if (history.last < 0n) this.#core.leave('a DIFF cannot repair a lost database')
@@ -559,9 +570,9 @@ export class Learner {
   }
 
   /**
-   * Handles NEWLEADER (quorum.md "Learner synchronisation"). First the history becomes durable,
-   * then currentEpoch, then the ack leaves. No ack of a proposal precedes that of NEWLEADER
-   * (ZOOKEEPER-3911, 4643, 4646, 4685).
+   * Handles NEWLEADER (quorum.md "Learner synchronisation"). The learner makes the history durable,
+   * then makes currentEpoch durable, and only then sends the ack. It never acknowledges a proposal
+   * before it has acknowledged NEWLEADER (ZOOKEEPER-3911, 4643, 4646, 4685).
    */
   #onNewLeader(received: QuorumPacket): void {
     if (received.zxid !== epochZxid(this.#epoch)) {
@@ -588,10 +599,10 @@ export class Learner {
   }
 
   /**
-   * Adopts the leader's configuration. A member must know the configuration of every reconfig in
-   * its log, even after a crash. So a newer configuration is written before its reconfig is logged.
-   * If the leader doesn't have one of our configurations, that configuration is replaced only after
-   * its reconfig has been truncated from the log.
+   * Adds a step that saves the leader's configuration. Even after a crash, the saved configuration
+   * must be at least as new as every reconfig in this member's log. So if the leader's
+   * configuration is newer than ours, it is saved before the log is updated. If it is older, it is
+   * saved afterwards, when our newer reconfig has been truncated from the log.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return
@@ -615,9 +626,9 @@ export class Learner {
   }
 
   /**
-   * Handles packets after NEWLEADER. Commits are collected until UPTODATE, because only then is the
-   * leader known to be established. More commits may arrive while the committed history is being
-   * delivered.
+   * Handles the packets that follow NEWLEADER. A commit is recorded here, but its transaction isn't
+   * applied before UPTODATE, because until then the leader may lack a quorum. This method also
+   * records the commits that arrive while the earlier ones are being applied.
    */
   #afterNewLeader(received: QuorumPacket): void {
     switch (received.type) {

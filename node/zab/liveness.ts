@@ -4,7 +4,7 @@
  * (quorum.md "Liveness").
  */
 export class Silence {
-  /** How often something was received. */
+  /** The number of times that something was received. */
   resets = 0
   #halfTicks = 0
   #limitTicks: number
@@ -24,7 +24,7 @@ export class Silence {
     this.#halfTicks = 0
   }
 
-  /** Called every half tick. Returns whether the limit is exceeded. */
+  /** Called every half tick. Returns whether the link has been silent for longer than the limit. */
   tick(): boolean {
     this.#halfTicks++
     return this.#halfTicks > this.#limitTicks * 2

@@ -1,4 +1,4 @@
-/** Which follower an observer asks to serve it (quorum.md "Observer masters"). */
+/** Chooses the follower to which an observer connects (quorum.md "Observer masters"). */
 import type { PeerId } from '../../lib/wire/ids.ts'
 
 export class MasterChoice {
@@ -14,9 +14,12 @@ export class MasterChoice {
 
   /**
    * Returns the next follower to try. Each observer begins with a different follower, and tries the
-   * next when one fails. Followers accept observers once the leader is established. But if an open
-   * reconfig makes this observer a voter, the leader may need it in order to become established. So
-   * after many failures the method returns undefined, and the observer connects to the leader.
+   * next one after a failure. After many failures, the method returns undefined, and the observer
+   * connects to the leader instead.
+   *
+   * That fallback avoids a deadlock. Followers accept observers only after the leader is
+   * established. But if an unfinished reconfig makes this observer a voter, the leader may need the
+   * observer in order to become established.
    */
   next(masters: readonly PeerId[]): PeerId | undefined {
     if (masters.length === 0 || this.#failures >= this.#failuresMax) return undefined

@@ -1,4 +1,7 @@
-/** Configurations: the one in force and the one last seen (quorum.md "Reconfiguration"). */
+/**
+ * Tracks the ensemble's configuration: both the one that is in force, and the newest one that this
+ * member has seen (quorum.md "Reconfiguration").
+ */
 import {
   ConfigStringError,
   hasSameMembers,
@@ -47,9 +50,10 @@ export function configOfTxn(bytes: Uint8Array): Membership | undefined {
 }
 
 /**
- * Whether the reconfig that proposed `membership` is still uncommitted, given that everything up to
- * `delivered` is committed. A configuration's version is the zxid of its reconfig. The exception is
- * an ensemble's first configuration, which has no reconfig, and whose version only names an epoch.
+ * Checks whether the reconfig that proposed a configuration is still uncommitted. `delivered` is
+ * the last committed zxid. A configuration's version is normally the zxid of its reconfig. But an
+ * ensemble's first configuration comes from no reconfig, and its version is a zxid with the counter
+ * 0.
  */
 export function isOpenReconfig({ version }: Membership, delivered: Zxid): boolean {
   return version > delivered && counterOf(version as Zxid) !== 0
@@ -62,7 +66,7 @@ export function hasSameVoters(a: Membership, b: Membership): boolean {
 
 export class Members {
   readonly isReconfigEnabled: boolean
-  /** The configuration in the files when the process started. */
+  /** The configuration that was read from the member's files when the process started. */
   readonly filed: Membership
   /**
    * The configuration that is in force according to this member's own history, or to a leader that
@@ -94,10 +98,12 @@ export class Members {
   }
 
   /**
-   * The configuration in force according to this member's own history or its leader. Other members'
-   * reports are ignored because they can be wrong: Apache members treat an uncommitted reconfig as
-   * committed once they are synchronised. If this member sent that version to a leader that never
-   * saw the reconfig, the leader would refuse it.
+   * The configuration that is in force according to this member's own history or its leader.
+   *
+   * Reports from other members are ignored here, because they can be wrong. For example, an Apache
+   * member that has synchronised with a leader reports an uncommitted reconfig as committed. A
+   * later leader may never have seen that reconfig. It would refuse this member if this member sent
+   * it the reconfig's version.
    */
   get proven(): Membership {
     return this.#committed
@@ -112,8 +118,9 @@ export class Members {
   }
 
   /**
-   * All members of the configurations that this member or any other considers to be in force. Each
-   * member is listed with its newest addresses.
+   * The configuration in force, plus any members of our own committed configuration that it lacks.
+   * The two differ if another member has reported a newer configuration. Each member is listed with
+   * its newest addresses.
    */
   get known(): Membership {
     const { committed } = this
@@ -126,22 +133,25 @@ export class Members {
     return heard !== undefined && heard.version > this.#lastSeen.version ? heard : this.#lastSeen
   }
 
-  /** A newer configuration that is or was proposed, and is not known to be committed. */
+  /**
+   * A proposed configuration that is newer than the committed one. As far as this member knows, it
+   * hasn't been committed.
+   */
   get proposed(): Membership | undefined {
     return this.#lastSeen.version > this.#committed.version ? this.#lastSeen : undefined
   }
 
   /**
-   * The configurations whose quorums count now, which are the committed one and a newer one if
-   * there is any.
+   * The quorum rules that currently apply. They are the rule of the committed configuration, and
+   * the rule of a newer configuration if there is one.
    */
   get rules(): readonly QuorumRule[] {
     return this.#rules
   }
 
   /**
-   * The quorum rules of all configurations that other members may be using, and under which they
-   * may have elected a leader.
+   * The quorum rules under which other members may have elected a leader. There is one rule for
+   * each configuration that they may be using.
    */
   get rulesOfOthers(): readonly QuorumRule[] {
     return this.#heard === undefined ? this.#rules : [...this.#rules, quorumRule(this.#committed)]
@@ -155,8 +165,8 @@ export class Members {
   }
 
   /**
-   * Lets `id` form a quorum by itself if there are two voters. That lasts until `standTogether` is
-   * called or the configuration changes.
+   * Lets `id` form a quorum by itself if there are exactly two voters. This exception lasts until
+   * `standTogether` is called or the configuration changes.
    */
   standAlone(id: PeerId): void {
     this.#isAlone = this.isOneOfTwo(id)
@@ -219,9 +229,11 @@ export class Members {
   }
 
   /**
-   * Adopts the leader's last seen configuration, after this member has taken over the leader's
-   * history. If our own last seen configuration differs, it belongs to a transaction that was
-   * truncated. Returns how the new one compares with ours.
+   * Replaces the newest configuration that this member has seen with the newest one that the leader
+   * has seen. Call this after this member has taken over the leader's history. If the two
+   * configurations differ, this member's came from a transaction that has now been truncated.
+   * Returns whether the leader's configuration is older or newer than the replaced one, or
+   * 'nothing' if there was no change.
    */
   seeLeaders(membership: Membership): 'nothing' | 'older' | 'newer' {
     if (!this.isReconfigEnabled || membership.version < this.#committed.version) return 'nothing'
@@ -233,7 +245,7 @@ export class Members {
   }
 
   /**
-   * Records that another member reports that this configuration is in force. This member uses it
+   * Records a configuration that is in force according to another member. This member uses it
    * provisionally, until `activate` is called with a configuration that is known to be committed.
    * Returns what changed.
    */
@@ -246,8 +258,8 @@ export class Members {
   }
 
   /**
-   * Records a committed configuration. It comes into force if it is the newest one, and a
-   * configuration that was only reported is dropped. Returns whether anything changed.
+   * Records a committed configuration, which comes into force if it is newer than the current one.
+   * Any provisional configuration from `hear` is dropped. Returns whether anything changed.
    */
   activate(membership: Membership): boolean {
     const isNewer = membership.version > this.#committed.version
@@ -260,8 +272,8 @@ export class Members {
   }
 
   /**
-   * Imposes the configuration of a recovery, which needs no quorum of the former voters. Returns
-   * whether anything changed.
+   * Switches to the configuration that a recovery has chosen. Unlike a reconfig, this needs no
+   * quorum of the former voters. Returns whether anything changed.
    */
   impose(membership: Membership): boolean {
     if (isSameMembership(membership, this.#committed)) return false

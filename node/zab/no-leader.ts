@@ -7,12 +7,14 @@ import type { Verdict } from './disks/verdict.ts'
 import type { Facts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** What a member does in an election. The names appear as keys in the log line `no leader yet`. */
+/**
+ * A member's status in an election. These strings appear as keys in the log line `no leader yet`.
+ */
 export type ElectionStatus =
   | 'agree'
   /** The member votes for another member, or in another round. */
   | 'disagree'
-  /** The member follows or leads, but no quorum is known to be with it. */
+  /** The member is a follower or a leader, but it isn't known to be part of a quorum. */
   | 'withLeader'
   /** The member's disk is empty or incomplete. */
   | 'withoutVote'
@@ -49,7 +51,9 @@ const MISSING_LOG =
   'restore a backup, or accept the loss with `zk recover`'
 
 interface ElectionContext {
-  /** True if a quorum follows a leader that has this member's id. */
+  /**
+   * True if a quorum is following a leader that has this member's id, but is a different process.
+   */
   readonly isLed: boolean
   /**
    * True in the first seconds of an election. Members that were started together with this one may
@@ -57,15 +61,15 @@ interface ElectionContext {
    */
   readonly isEarly: boolean
   /**
-   * The members that have sent a disk report since the verdict, the decision about who may lead,
-   * last changed.
+   * The members that have reported on their disks again since this member last changed its
+   * `Verdict`, the decision on who may lead.
    */
   readonly confirming: ReadonlySet<PeerId>
 }
 
 /**
- * Returns the question that only an administrator can answer, or undefined if the members only need
- * to reach each other.
+ * Returns the problem that only an administrator can resolve. Returns undefined if there is no such
+ * problem, and the members just need to reach each other.
  */
 export function questionOf(
   core: Core,
@@ -79,8 +83,9 @@ export function questionOf(
     return { kind, text: questionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
-  // Ignore another member that has refused to join the ensemble. It doesn't block an election, and
-  // its disk may have been emptied since its last report.
+  // Report a conflict between histories only if one of the members involved blocks the election.
+  // Another member that has refused to join the ensemble doesn't block it. Its disk may also have
+  // been emptied since its last report.
   const holdsUp = (id: PeerId): boolean => id === core.me || !core.survey.reports.get(id)?.staysOut
   if ([...inConflict].some(holdsUp)) {
     const ids = [...inConflict].sort((a, b) => a - b).join(', ')
@@ -89,16 +94,18 @@ export function questionOf(
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
   const away = core.members.voters.filter(id => !isThere(statuses, id))
-  // A member that already has a leader isn't a candidate, but it counts here too. Its data is still
-  // in use, and this member just hasn't been able to join that leader.
+  // Checks whether a member's data is available to the ensemble. That includes a member that
+  // already has a leader, although such a member isn't a candidate in this election. Its data is
+  // still in use, and we merely haven't been able to join its leader.
   const stands = (id: PeerId): boolean =>
     ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
     const what = `the newest data is that of ${named(fit)}, and no voter in this election has it`
-    // A voter that no longer answers may have stored the missing data after its last report, so
-    // tell the administrator to start it first.
+    // A voter's last disk report may be outdated. If the voter no longer answers, it may have
+    // received the newest data after that report. So tell the administrator to start such voters
+    // first.
     const silent = core.members.voters.filter(
       id => away.includes(id) || (unfit.has(id) && !isStillUnfit(id)),
     )

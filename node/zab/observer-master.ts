@@ -1,8 +1,9 @@
 /**
- * A follower that serves observers in the leader's place (quorum.md "Observer masters"). It
- * synchronises them from its own history, sends them what it delivers, and forwards their requests.
- * It reads from `History`, so observers also get the proposals that were still uncommitted when
- * this member began to serve them (ZOOKEEPER-5088).
+ * An observer master is a follower that serves observers in place of the leader (quorum.md
+ * "Observer masters"). It synchronises the observers from its own history, sends them each
+ * committed transaction, and forwards their requests to the leader. It reads the transactions from
+ * `History`. That way, an observer doesn't miss a proposal that was still uncommitted when this
+ * member began to serve observers (ZOOKEEPER-5088).
  */
 import { epochOf, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -37,15 +38,16 @@ export class ObserverMaster {
   readonly #handles = new Map<LinkId, LearnerHandle>()
   readonly #learnerSync: LearnerSync
   /**
-   * Where each unanswered request came from, oldest first. An entry is the link of an observer, or
-   * undefined for this member's own clients.
+   * Who sent each forwarded request that the leader hasn't answered yet, oldest first. An entry is
+   * the link of an observer, or undefined for one of this member's own clients.
    */
   readonly #syncs: Route[] = []
   readonly #revalidations: Route[] = []
   /**
-   * An Apache member must get the answer to a sync before the commit of any later write
-   * (SyncRequests). A zkcluster leader answers later than that, so the transactions that it commits
-   * in the meantime are held back from Apache's observers.
+   * The packets that are held back from each observer that runs Apache ZooKeeper. Such an observer
+   * must get the answer to a sync before the commit of any later write (see `SyncRequests`). A
+   * zkcluster leader may commit later writes before it answers the sync, so those commits are kept
+   * in this map until the answer arrives.
    */
   readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
@@ -118,8 +120,9 @@ export class ObserverMaster {
       this.#core.send([origin], received)
       return
     }
-    // A zkcluster leader's answer carries the zxid after which it must be passed on. An Apache
-    // leader sends its answer at the right point among the commits, so it needs no zxid.
+    // A zkcluster leader's answer carries a zxid. The observer must get the commits up to that zxid
+    // before it gets the answer. An Apache leader's answer needs no zxid, because it already
+    // arrives at the right point among the commits.
     const isBefore = ({ zxid }: QuorumPacket): boolean =>
       received.zxid === NO_ZXID || zxid <= received.zxid
     for (const inform of held.informs.filter(isBefore)) this.#core.send([origin], inform)
@@ -146,8 +149,8 @@ export class ObserverMaster {
       } else if (opcode === OpCode.createSession) {
         this.#routes.attached(session, origin)
       } else if (this.#routes.hasMoved(session, origin)) {
-        // Drop the request, because its client has since reconnected elsewhere. Forwarding it could
-        // put it after newer requests of the same session.
+        // Drop the request, because its client has since reconnected elsewhere. If it were
+        // forwarded, it could be executed after newer requests of the same session.
         return
       }
     }
@@ -162,8 +165,8 @@ export class ObserverMaster {
   }
 
   /**
-   * Sends a delivered entry to the observers. `designated` names the leader when the entry is a
-   * reconfig.
+   * Sends a committed transaction to the observers. If the transaction is a reconfig, `designated`
+   * is the leader of the new configuration.
    */
   inform(entry: Entry, designated: PeerId | undefined): void {
     const { zxid, bytes } = entry
@@ -192,7 +195,7 @@ export class ObserverMaster {
     this.#core.send(to, packet(PacketType.ping, this.#core.history.last))
   }
 
-  /** Sends the next slices of history to observers that were away. */
+  /** Sends the next batch of missed transactions to each observer that is catching up. */
   onCatchUp(): void {
     this.#learnerSync.onCatchUp()
   }
@@ -209,8 +212,9 @@ export class ObserverMaster {
         return
       case PacketType.ackEpoch:
         if (handle.phase !== 'offered') break
-        // Refuse an observer that is ahead of this member in the current epoch. It got its extra
-        // transactions from another master, so they are committed, and must not be truncated.
+        // Refuse an observer that is ahead of this member in the current epoch. The observer got
+        // its extra transactions from another observer master, so they are committed. Synchronising
+        // the observer with this member would truncate them.
         if (epochOf(received.zxid) === this.#epoch && received.zxid > history.delivered) {
           this.#close(handle, 'is ahead of this member')
           return
@@ -266,8 +270,9 @@ export class ObserverMaster {
       }
       if (former !== undefined) this.#close(former, 'replaced by a newer link')
       handle.leaderInfoSent()
-      // Sending our features tells a zkcluster observer that this master isn't Apache, and so has
-      // applied all transactions of earlier epochs before it serves.
+      // The feature flags tell a zkcluster observer that this observer master runs zkcluster too.
+      // The observer can then assume that its master applied all transactions of earlier epochs
+      // before it began to serve.
       const features = handle.features === 0 ? 0 : options.features
       const data = encodeLeaderInfo(features)
       this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), data))

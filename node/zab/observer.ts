@@ -38,8 +38,8 @@ export class Observer {
     const { history } = this.#core
     if (zxid <= history.last) return false
     if (data === null || !isSuccessor(history.last, zxid)) {
-      // Leave if there is a gap. An observer that accepted it would never get the missing
-      // transactions (ZOOKEEPER-5088).
+      // Leave the leader if this transaction doesn't directly follow our last one. If the observer
+      // accepted it, it would never get the missing transactions (ZOOKEEPER-5088).
       this.#core.leave(`inform ${hex(zxid)} after ${hex(history.last)}: something is missing`)
       return false
     }

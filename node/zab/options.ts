@@ -11,20 +11,22 @@ export interface ZabOptions {
   readonly initLimitTicks: number
   readonly syncLimitTicks: number
   /**
-   * How long a leader may be silent before a quorum gives it up (`leader.timeoutMs`). With 0, only
-   * initLimit and syncLimit apply, and elections don't avoid members that have just failed to lead.
+   * How long a leader may be silent before a quorum of voters abandons it (`leader.timeoutMs`).
+   * With 0, only initLimit and syncLimit apply. The value 0 also turns off the rule that elections
+   * avoid a member that has just failed as leader.
    */
   readonly leaderTimeoutMs: number
   /**
-   * After this many commits the leader chooses which followers get their proposals only together
-   * with the commits (deferred-proposals.ts). With 0, it never does.
+   * After this many commits, the leader works out which followers it doesn't need for a quorum. It
+   * then holds each proposal back from those followers, and sends it together with its commit
+   * (deferred-proposals.ts). With 0, no proposals are held back.
    */
   readonly deferAfterCommits: number
   /** A commit counts as late if it takes longer than this. */
   readonly lateCommitMs: number
   /**
-   * The acks of one in this many transactions are reported to the latency metrics, each with its
-   * sender. With 0, no acks are reported.
+   * For the latency metrics, the leader samples one transaction out of this many. It reports each
+   * ack of a sampled transaction, and which member sent it. With 0, no acks are reported.
    */
   readonly ackTimedEvery: number
   /**
@@ -33,15 +35,15 @@ export interface ZabOptions {
    */
   readonly connectLimitTicks: number
   /**
-   * How long an elected leader waits for its quorum before it steps down for voters that are still
-   * looking for a leader (`leader.maxTimeToWaitForEpoch`). By default it is one tick, doubled after
-   * each failure.
+   * How long an elected leader waits for a quorum to connect (`leader.maxTimeToWaitForEpoch`).
+   * After that time, it steps down if other voters are still looking for a leader. The default is
+   * one tick, which is doubled after each failure.
    */
   readonly epochWaitMs: number | undefined
   /** First and longest pause between repeated notifications. */
   readonly minNotificationMs: number
   readonly maxNotificationMs: number
-  /** How long a quorum waits for a better vote. */
+  /** Once a quorum agrees on a vote, the election waits this long in case a better vote arrives. */
   readonly finalizeWaitMs: number
   /**
    * The pauses between attempts to connect to the elected leader. The first pause is short, because
@@ -52,9 +54,14 @@ export interface ZabOptions {
   readonly isReconfigEnabled: boolean
   /** Committed transactions kept for DIFF (`zookeeper.commitLogCount`). */
   readonly historyCount: number
-  /** More than `historyCount` are kept while their total size stays below this limit. */
+  /**
+   * More than `historyCount` transactions are kept as long as their total size stays below this
+   * limit.
+   */
   readonly historyMaxBytes: number
-  /** Fewer than `historyCount` are kept if their total size exceeds this limit. */
+  /**
+   * Fewer than `historyCount` transactions are kept if their total size would exceed this limit.
+   */
   readonly historyMostBytes: number
   /**
    * If true, a learner that needs older transactions than those in memory is synchronised from the
@@ -69,14 +76,17 @@ export interface ZabOptions {
    */
   readonly snapSyncsMax: number
   readonly diffSyncsMax: number
-  /** History is sent in slices of this many transactions, so that other learners get their turn. */
+  /**
+   * The leader sends its history in slices of this many transactions, so that one learner doesn't
+   * hold up the others.
+   */
   readonly sliceCount: number
   /**
-   * When the counter, the low 32 bits of the zxid, would reach this value, the leader ends its
-   * epoch instead of proposing.
+   * The limit for the zxid's counter (its low 32 bits). If the next proposal would reach this
+   * limit, the leader ends its epoch instead.
    */
   readonly lastCounter: number
-  /** Bits of Feature that this member offers to other zkcluster members. */
+  /** The `Feature` bits that this member offers to other zkcluster members. */
   readonly features: number
   /**
    * Whether the leader answers `sync` only after a quorum has answered a ping. Without this, a
@@ -84,18 +94,18 @@ export interface ZabOptions {
    */
   readonly isSyncConfirmed: boolean
   /**
-   * True if the administrator has marked this member as new (`initialize`), so its empty disk is
-   * correct.
+   * True if the administrator has marked this member as new with an `initialize` file. An empty
+   * disk then doesn't mean that the member has lost data.
    */
   readonly isEmptyTrusted: boolean
   /**
-   * If true, this member observes even if no configuration lists it. Otherwise it would become a
-   * follower.
+   * Decides this member's role if the configuration doesn't list it. If true, it is an observer.
+   * Otherwise it becomes a follower.
    */
   readonly isPinnedObserver: boolean
   /**
-   * Longest pause of an observer that has lost its leader (`observer.election.DelayMs`), so that
-   * observers do not all reconnect at the same time.
+   * The maximum random delay after an observer has lost its leader (`observer.election.DelayMs`).
+   * It keeps observers from all reconnecting at the same time.
    */
   readonly observerElectionDelayMs: number
   /**
@@ -113,19 +123,20 @@ export interface ZabOptions {
    */
   readonly hasOracle: boolean
   /**
-   * How long an empty member waits for voters that it has not heard: they may start later and hold
-   * the data of the ensemble.
+   * How long a member without data waits for voters that it hasn't heard from. They may start
+   * later, and may hold the ensemble's data.
    */
   readonly emptyWaitMs: number
   /**
-   * How long voters that have all just started wait for the other members. One of those may hold a
-   * different history. That must be noticed before the election ends, because a leader with a
-   * quorum is never deposed for it.
+   * How long an election waits for missing members if every member that has voted has just started.
+   * A missing member may hold a conflicting transaction history. The conflict must be noticed
+   * before the election ends, because it can't make a leader step down once that leader has a
+   * quorum.
    */
   readonly startWaitMs: number
   /**
-   * The random id that this process gives to an ensemble that has none yet. With 0, it assigns no
-   * id.
+   * A random id that this process assigns to the ensemble if the ensemble has no id yet. With 0,
+   * the process assigns none.
    */
   readonly freshId: bigint
 }

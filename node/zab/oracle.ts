@@ -1,17 +1,19 @@
 /**
- * Oracle quorums (`oraclePath`, quorum.md "Quorums"): when one of two voters is away, an external
- * oracle decides whether the other may continue. The oracle is asked again for each decision that
- * lacks a majority. The answer holds only for the step in which it arrives (`Peer`). In that step
- * this member alone counts as a quorum (`withoutOther`).
+ * Implements oracle quorums (`oraclePath`, quorum.md "Quorums"). When one of two voters is
+ * unavailable, an external oracle decides whether the other may continue. The oracle is asked again
+ * each time this member would need the missing voter for a quorum. If the oracle agrees, this
+ * member alone counts as a quorum (`withoutOther`), but only during the call of `Peer.step` that
+ * handles the answer.
  *
- * No oracle can prove that an empty disk holds the history of the ensemble. A member with an empty
- * disk waits for the other voter, unless the administrator has marked it as new (`initialize`).
+ * No oracle can prove that a member with an empty disk has the ensemble's history. Such a member
+ * therefore waits for the other voter, unless the administrator has marked it as new with an
+ * `initialize` file.
  */
 import type { Core } from './core.ts'
 
 export class Oracle {
   readonly #core: Core
-  /** The token of the open question, or -1 if there is none. */
+  /** The number that identifies the unanswered request to the oracle, or -1 if there is none. */
   #token = -1
 
   constructor(core: Core) {

@@ -5,8 +5,9 @@
  *
  *   looking --vote--> leading | following | observing --leave--> settling --settled--> looking
  *
- * Between two roles lies `settle`: every write of the old role ends before the next role reads the
- * disk (ZOOKEEPER-4712, 4541). So the vote names the last zxid that is durable.
+ * Between two roles, the member is "settling": it waits until every disk write of the old role has
+ * finished, before the next role reads the disk (ZOOKEEPER-4712, 4541). The member's next vote
+ * therefore names the last zxid that is durable.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
@@ -45,9 +46,7 @@ import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
-/**
- * A description of the member's state, for transcripts, four-letter words, metrics and checkers.
- */
+/** A description of the member's state, for example for four-letter words, metrics and tests. */
 export interface PeerDescription {
   readonly id: PeerId
   readonly role: Role
@@ -56,7 +55,10 @@ export interface PeerDescription {
   /** True if the previous leader appointed this one, in a hand-over or a reconfiguration. */
   readonly isAppointed: boolean
   readonly isServing: boolean
-  /** The epoch of the established role, or -1 before it is established. */
+  /**
+   * The epoch in which this member leads, follows or observes. It is -1 until that role is
+   * established.
+   */
   readonly epoch: number
   readonly acceptedEpoch: number
   readonly currentEpoch: number
@@ -66,19 +68,22 @@ export interface PeerDescription {
   readonly committedConfig: Membership
   readonly lastSeenConfig: Membership
   /**
-   * Whether another member has reported a change of the voters that this member's own history
-   * doesn't confirm yet (`Members`).
+   * True if another member has reported new voters, but this member's own transaction history
+   * doesn't confirm that change yet (see the class `Members`).
    */
   readonly hasUnprovenVoters: boolean
   /** The id of the ensemble that the data belongs to, or 0 if none is known. */
   readonly ensembleId: bigint
   /** True if the log has lost acknowledged transactions, and no leader has sent them again yet. */
   readonly hasHole: boolean
-  /** Why this member waits for an administrator, and what the administrator can do. */
+  /**
+   * Set if this member is waiting for an administrator. It gives the reason, and what the
+   * administrator can do.
+   */
   readonly question: AdminQuestion | undefined
   /**
-   * Set if this member and a second ensemble both serve. The text tells the administrator what to
-   * do.
+   * Set if this member and a second ensemble are both serving clients (a split brain). The text
+   * tells the administrator what to do.
    */
   readonly split: string | undefined
   /**
@@ -102,12 +107,15 @@ export interface LearnerDescription {
   readonly acked: Zxid
 }
 
-/** The next leader, if it is named without an election. */
+/**
+ * Names the next leader after a hand-over or a reconfiguration, in which the leader is appointed
+ * instead of elected.
+ */
 interface Appointment {
   readonly next: PeerId
   /**
-   * True if this member has named the leader, in which case that leader has yet to learn of its
-   * appointment.
+   * True if this member made the appointment itself. In that case, the new leader doesn't know
+   * about it yet.
    */
   readonly isOwn: boolean
 }
@@ -121,12 +129,16 @@ const WAITING_MAX = 1024
 export class Peer {
   readonly #core: Core
   /**
-   * The newest vote of each member for an election that hasn't begun on this member yet. Such a
-   * vote arrived while the old role was ending, or in that role's last two half ticks. It counts as
-   * soon as the election begins, so this member need not wait until the sender repeats it.
+   * The newest vote from each member for an election that this member hasn't begun yet. A vote is
+   * kept if it arrives while this member's role is ending, or up to one tick earlier. The kept
+   * votes are counted when the election begins, so this member need not wait for their senders to
+   * repeat them.
    */
   #waiting = new Map<PeerId, Notification>()
-  /** The votes from the previous half tick. */
+  /**
+   * The previous contents of `#waiting`. Votes move here every half tick, and the older ones are
+   * dropped.
+   */
   #formerlyWaiting = new Map<PeerId, Notification>()
   #active: Election | Leader | Learner | undefined = undefined
   #splitWatch: SplitWatch | undefined = undefined
@@ -137,15 +149,18 @@ export class Peer {
   /** True if the role that has just ended was that of an observer. */
   #wasObserving = false
   #appointment: Appointment | undefined = undefined
-  /** A recovery that is carried out once the role has ended. */
+  /** A pending `zk recover` request. It is carried out after the current role has ended. */
   #order: (RecoveryOrder & Situation) | undefined = undefined
   #isRecovering = false
-  /** True once a commit of the current epoch has been recorded on disk. */
+  /**
+   * True once `#noteEpoch` has recorded on disk that a transaction of the current epoch was
+   * committed.
+   */
   #isEpochNoted = false
 
   /**
-   * `readTree` returns facts about the tree, as it is once the effects of all earlier steps have
-   * been applied.
+   * `readTree` returns a summary of the tree, such as its last zxid and its number of znodes. The
+   * summary must include the changes that all earlier calls of `step` have caused.
    */
   constructor(
     options: ZabOptions,
@@ -168,7 +183,10 @@ export class Peer {
     return this.#active instanceof Leader && this.#active.phase === 'established'
   }
 
-  /** Whether this member leads a voter that doesn't support hand-overs. */
+  /**
+   * Whether this member is the leader and has a synced follower that runs Apache ZooKeeper. Such a
+   * follower doesn't support hand-overs of the leadership.
+   */
   get hasApacheFollower(): boolean {
     if (!(this.#active instanceof Leader)) return false
     return [...this.#active.learners].some(
@@ -190,8 +208,8 @@ export class Peer {
   }
 
   /**
-   * Whether a new leader must end all sessions, because a recovery may have dropped writes that
-   * they rely on.
+   * Whether a new leader must end all sessions. That is necessary if a recovery may have dropped
+   * writes that the sessions' clients rely on.
    */
   get mustEndSessions(): boolean {
     const { disk, history } = this.#core
@@ -199,8 +217,8 @@ export class Peer {
   }
 
   /**
-   * Returns why this member would refuse `recover` with these voters, or undefined if it would
-   * accept.
+   * Returns the reason why this member would refuse `zk recover` with these voters, or undefined if
+   * it would accept.
    */
   recoveryRefusal(voters: readonly PeerId[] | undefined): string | undefined {
     const { contacts, history, me, members } = this.#core
@@ -220,9 +238,8 @@ export class Peer {
   }
 
   /**
-   * The report of this member's disk, followed by those of the other members that it has heard.
-   * While this member serves, the result leaves out the other members that serve under the same
-   * leader.
+   * Returns the disk reports that this member knows of, starting with its own. While this member is
+   * serving, the result leaves out the other members that serve under the same leader.
    */
   disks(): Disks {
     const all = [...this.#core.disks()]
@@ -314,8 +331,8 @@ export class Peer {
         if (this.#isSettling && input.generation === this.#generation) this.#onSettled(input.state)
         return
       case 'diskFailed':
-        // End the role. As long as the disk keeps failing, the effect `settle` isn't answered, so
-        // this member never starts another election.
+        // End the current role. The next election waits until all disk writes have finished (the
+        // `settle` effect), so it can't start while the disk keeps failing.
         if (!this.#isSettling) this.#core.leave(`disk: ${input.reason}`, undefined, true)
         return
       case 'replaced':
@@ -334,9 +351,10 @@ export class Peer {
   }
 
   /**
-   * Sends the current vote on a new election connection. Apache repeats the last vote that it sent
-   * instead, but that vote may predate some of this member's writes. A peer with an emptied disk
-   * would then underestimate our history, and could help to elect a leader without those writes.
+   * Sends this member's current vote when an election connection opens. Apache repeats its last
+   * sent vote instead, but the zxid in that vote may be outdated. A peer that has lost its data
+   * would then not know about this member's newer writes, and could help to elect a leader that
+   * lacks them.
    */
   #onPeerUp(peer: PeerId): void {
     this.#core.contacts.onPeerUp(peer)
@@ -345,7 +363,10 @@ export class Peer {
     else if (this.#active !== undefined) this.#answer(peer)
   }
 
-  /** Applies the oracle's verdict, which holds for this step only. The next decision asks again. */
+  /**
+   * Applies the oracle's answer on whether this member may lead without the other voter. The answer
+   * is valid for the current step only, so the oracle is asked again for the next decision.
+   */
   #onVerdict(verdict: Extract<Input, { on: 'oracle' }>): void {
     const { me, members } = this.#core
     if (verdict.mayLeadAlone) members.standAlone(me)
@@ -414,8 +435,9 @@ export class Peer {
       return
     }
     const { round, stance, state } = notification
-    // A successor's announcement may arrive before the old leader's packet that names the
-    // successor.
+    // Keep the votes of looking members for the next election. Also keep an announcement from an
+    // appointed leader, because it may arrive before the old leader has told this member about the
+    // appointment.
     const isSuccessor =
       this.#isServing && state === SenderState.leading && round === APPOINTED_ROUND
     if (state === SenderState.looking || isSuccessor) this.#waiting.set(from, notification)
@@ -426,8 +448,9 @@ export class Peer {
   }
 
   /**
-   * Handles a member of another ensemble, which means that an address in one of the two
-   * configurations is wrong. The two ignore each other's votes.
+   * Handles a notification from a member of another ensemble. Such a notification means that one of
+   * the two ensembles has a wrong address in its configuration. The two members ignore each other's
+   * votes.
    */
   #onForeignMember(from: PeerId, { ensembleId, state }: Notification): void {
     const { disk, survey } = this.#core
@@ -437,15 +460,17 @@ export class Peer {
     else if (!survey.knowsForeignMember(from))
       this.#core.warn('member of another ensemble', { member: from, why: reason })
     survey.addForeignMember(from)
-    // Answer the sender, so that it learns that we belong to another ensemble, and why it gets no
-    // votes from us.
+    // Answer the sender. It then learns that we belong to another ensemble, which explains why it
+    // gets no votes from us.
     const isAsked = state === SenderState.looking && !this.#isSettling
     if (isAsked && !(this.#active instanceof Election)) this.#answer(from)
   }
 
   /**
-   * Reconsiders the election after a late disk report. Once a leader has a quorum, only an
-   * administrator can overturn it.
+   * Ends this member's role if another member's disk report, arriving after the election,
+   * invalidates the result. A leader without a quorum steps down if its history conflicts with
+   * another member's. A member that is already serving stops only if an administrator's recovery
+   * has replaced its history.
    */
   #reconsider(from: PeerId, notification: Notification): void {
     const { disk } = notification
@@ -453,8 +478,8 @@ export class Peer {
     if (disk === undefined || !this.#core.members.isListed(from)) return
     if (this.#isServing) {
       if (!replaces(disk, this.#core.report())) return
-      // Keep this notification for the coming election. It tells this member the new voters, even
-      // if the sender isn't a voter in our configuration.
+      // Keep this notification for the coming election. It names the voters that the recovery has
+      // chosen, so it is needed even if the sender isn't a voter in our configuration.
       this.#waiting.set(from, notification)
       this.#core.leave(`a recovery chose the history of member ${from}`)
     } else if (active instanceof Leader && this.#core.judge().inConflict.has(this.#core.me)) {
@@ -463,8 +488,9 @@ export class Peer {
   }
 
   /**
-   * Adopts a newer configuration of another member, or the roles of its recovery. Returns whether
-   * the set of members changed.
+   * Adopts a newer configuration from another member's notification. If reconfig is disabled, only
+   * a recovery can change who votes, so this method adopts the voters and observers of the recovery
+   * that the sender reports. Returns whether the set of members changed.
    */
   #adopt(from: PeerId, { config: text, disk }: Notification): boolean {
     if (!this.#core.members.isReconfigEnabled) {
@@ -489,8 +515,8 @@ export class Peer {
   }
 
   /**
-   * Captures what a recovery needs to know. Call it before leaving the role, because the recovery
-   * depends on whether this member was the leader, which isn't known afterwards.
+   * Captures the state that a recovery needs. Call this before the current role ends. The recovery
+   * depends on whether this member was the leader, and that information is lost when the role ends.
    */
   #situation(): Situation {
     const { contacts, survey } = this.#core
@@ -499,8 +525,9 @@ export class Peer {
   }
 
   /**
-   * Carries out a recovery. The epochs are written first, so that the recovery can be repeated
-   * after a crash at any step. The next `settle` waits for the steps, and reads their result.
+   * Carries out a recovery. The new epoch is written to disk before the new ensemble id, so that
+   * the recovery can be repeated after a crash at any step. The next `settle` effect waits until
+   * these writes have finished, and then reads the state back from disk.
    */
   #recover(order: RecoveryOrder & Situation): void {
     const { disk, history, members, survey } = this.#core
@@ -577,8 +604,9 @@ export class Peer {
   }
 
   /**
-   * Tells the learners of an appointed leader that it is up. The election connections are open
-   * already, so this arrives quickly even where a new connection takes seconds.
+   * Tells the other zkcluster members that this member has started as the appointed leader. The
+   * message uses the election connections, which are already open. So it arrives quickly even if
+   * opening a new connection takes seconds.
    */
   #announce(): void {
     const { contacts, isReporting, me, members, voting } = this.#core

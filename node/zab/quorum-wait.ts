@@ -1,11 +1,12 @@
 const FIRST_HALF_TICKS = 2
 
 /**
- * How long an elected leader waits for its quorum before it steps down for a voter that is still
- * looking for a leader. The quorum may never come, because voters can fail after voting, or change
- * their vote (ZOOKEEPER-3109). Without this limit all other members would wait for initLimit. The
- * wait doubles with each consecutive failure, so that slow followers get enough time. If `fixedMs`
- * (`leader.maxTimeToWaitForEpoch`) is set, the wait is always that long.
+ * Decides how long an elected leader waits for a quorum to join it. The quorum may never come,
+ * because voters can fail after voting, or change their vote (ZOOKEEPER-3109). When the wait is
+ * over, the leader steps down if some voter is still looking for a leader. Otherwise all members
+ * would be stuck until initLimit has passed. The wait doubles with each consecutive failure, so
+ * that slow followers get enough time. If `fixedMs` (`leader.maxTimeToWaitForEpoch`) is set, the
+ * wait is always that long.
  */
 export class QuorumWait {
   readonly #firstHalfTicks: number
@@ -24,7 +25,7 @@ export class QuorumWait {
     return halfTicks >= this.#halfTicks
   }
 
-  /** Records that the wait has ended without a quorum once more. */
+  /** Doubles the wait, up to its limit. Call this after a wait has ended without a quorum. */
   backOff(): void {
     this.#halfTicks = Math.min(this.#halfTicks * 2, this.#mostHalfTicks)
   }

@@ -1,8 +1,9 @@
 /**
- * Tracks on an observer master where each session's client is connected: to one of its observers,
- * or to the master itself. A client may send a write through an observer and then reconnect
- * elsewhere, so that this write arrives after later writes of its session. The master must drop
- * that write. The leader cannot recognise it, because it gets all these sessions on the same link.
+ * Lets an observer master track where each session's client is connected: to one of the master's
+ * observers, or to the master itself. A client may send a write through an observer and then
+ * reconnect elsewhere. That write can then arrive after later writes of the same session, and the
+ * master must drop it. The leader can't detect such a write, because all of the master's sessions
+ * reach the leader over one link.
  */
 import { type SessionId, sessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -27,7 +28,7 @@ export class SessionRoutes {
     return this.#routes.has(session) && this.#routes.get(session) !== route
   }
 
-  /** Forgets a session that this transaction ends. */
+  /** If the transaction closes a session, forgets that session's route. */
   delivered(txn: Uint8Array): void {
     // This runs for every transaction, so check one byte first and avoid creating a DataView.
     if (txn[TXN_TYPE_OFFSET + 3] !== CLOSE_SESSION_BYTE || this.#routes.size === 0) return

@@ -32,7 +32,7 @@ export class SyncBuffer {
     this.#committed = start
   }
 
-  /** Everything up to here is committed once the leader is established. */
+  /** All transactions up to this zxid are committed as soon as the leader is established. */
   get committed(): Zxid {
     return this.#committed
   }
@@ -60,7 +60,10 @@ export class SyncBuffer {
     }
   }
 
-  /** Records a commit. Returns false if `zxid` is beyond `last`. */
+  /**
+   * Marks all transactions up to `zxid` as committed. Returns false and changes nothing if `zxid`
+   * is greater than `last`.
+   */
   commit(zxid: Zxid, last: Zxid): boolean {
     if (zxid > last) return false
     if (zxid > this.#committed) this.#committed = zxid
@@ -68,10 +71,11 @@ export class SyncBuffer {
   }
 
   /**
-   * Updates `history` and returns the steps that bring disk and memory to the same state. If TRUNC
-   * would remove entries that the leader then sends again, they are left in the log. This member
-   * may have acknowledged them, and an Apache leader still counts those acks, so they must not be
-   * missing even for a moment.
+   * Updates `history`, and returns the steps that make the same change to the disk and the tree.
+   *
+   * A leader may tell us to truncate entries (TRUNC) and then send the same entries again. Those
+   * entries stay in the log, and must not be missing even for a moment. The reason is that this
+   * member may have acknowledged them earlier, and an Apache leader still counts those acks.
    */
   steps(history: History): Step[] {
     const steps: Step[] = []
@@ -101,8 +105,8 @@ export class SyncBuffer {
   }
 
   /**
-   * Returns how many of the received entries, counted from the first, `history` already has
-   * directly after `start`.
+   * Returns how many of the first received entries are already in `history`, directly after
+   * `start`.
    */
   #commonWith(history: History): number {
     if (!history.has(this.start)) return 0

@@ -14,15 +14,15 @@ export type SyncPlan =
   | { readonly kind: 'snap' }
 
 /**
- * How to synchronise a learner whose log ends with `peer`. The leader's committed history ends with
- * `max` (an entry of `history`, or its base). The learner's log never gets a gap: `history` has
- * none, and a learner that needs older transactions gets a snapshot (ZOOKEEPER-2846, 4352, 3526,
- * 4925).
+ * Decides how to synchronise a learner whose last logged zxid is `peer`. `max` is the leader's last
+ * committed zxid, which is either in `history` or equal to `history.base`. The plan never leaves a
+ * gap in the learner's log. `history` has no gaps, and a learner that needs transactions from
+ * before `history` gets a snapshot (ZOOKEEPER-2846, 4352, 3526, 4925).
  */
 export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   if (peer === max) return { kind: 'diff', zxid: peer, from: history.indexAfter(peer) }
-  // A zxid with the counter 0 isn't a transaction. Apache reports it for a history that ends before
-  // that epoch.
+  // No transaction has a zxid with the counter 0. An Apache learner reports such a zxid if it has
+  // entered an epoch, but has no transaction from that epoch.
   const isNewEpoch = counterOf(peer) === 0 && peer !== 0n
   if (peer > max) {
     if (isNewEpoch) return { kind: 'snap' }
@@ -32,8 +32,9 @@ export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   const from = history.indexAfter(peer)
   if (history.has(peer)) return { kind: 'diff', zxid: max, from }
   if (isNewEpoch) return { kind: 'diff', zxid: max, from }
-  // The learner has a transaction that the leader lacks. Truncate it, but only within its epoch:
-  // Apache learners fail to truncate across an epoch boundary.
+  // The learner has a transaction that the leader lacks. Truncate the learner's log, but only
+  // within that transaction's epoch, because Apache learners fail to truncate across an epoch
+  // boundary.
   const next = history.zxidAt(from)
   if (epochOf(next) !== epochOf(peer)) return { kind: 'snap' }
   return { kind: 'trunc', zxid: from === 0 ? history.base : history.zxidAt(from - 1), from }

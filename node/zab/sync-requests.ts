@@ -1,12 +1,13 @@
 /**
- * `sync` on the leader. It is answered when everything proposed before it is committed. Unless
+ * Handles `sync` on the leader. A sync is answered once all earlier proposals are committed. Unless
  * `isSyncConfirmed` is off, a quorum must also have answered a ping that was sent after the sync
- * arrived. That proves that no newer leader can have committed anything before the sync
- * (ZOOKEEPER-1675: sync and read are linearizable).
+ * arrived. Those answers prove that no newer leader can have committed anything before the sync. A
+ * sync followed by a read is therefore linearizable (ZOOKEEPER-1675).
  *
- * Apache learners are answered as an Apache leader would answer them: without waiting for a ping,
- * and before the commit of any later write. Their CommitProcessor accepts answers only in the order
- * of its requests. An answer out of order blocks all its clients for good.
+ * A learner that runs Apache ZooKeeper gets its answer as it would from an Apache leader: without
+ * waiting for a ping, and before the commit of any later write. That learner's CommitProcessor
+ * accepts answers only in the order of its requests. An answer out of order would block all of the
+ * learner's clients permanently.
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
@@ -15,7 +16,7 @@ import type { LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-/** A sync of an Apache learner. */
+/** A pending sync from a learner that runs Apache ZooKeeper. */
 interface PlainSync {
   readonly link: LinkId
   readonly zxid: Zxid
@@ -34,16 +35,20 @@ export class SyncRequests {
   readonly #noted: (ping: QuorumPacket) => QuorumPacket
   readonly #open: OpenSync[] = []
   /**
-   * The pending syncs of Apache's learners, oldest first. They are also in the order of the commits
-   * that they wait for.
+   * The pending syncs from learners that run Apache ZooKeeper, oldest first. Each waits until the
+   * proposals before it are committed, so they become ready in this order.
    */
   readonly #plain: PlainSync[] = []
-  /** Latest round of pings sent, and latest round that a quorum has answered. */
+  /**
+   * `#round` is the number of the last round of pings that was sent. `#confirmed` is the number of
+   * the last round that a quorum has answered.
+   */
   #round = 0
   #confirmed = 0
 
   /**
-   * `noted` adds the leader's status, such as its timeout and whether it is stuck, to each ping.
+   * `noted` is applied to each ping. It adds the leader's status, such as its timeout and whether
+   * it is stuck.
    */
   constructor(
     core: Core,
@@ -55,7 +60,9 @@ export class SyncRequests {
     this.#handles = handles
   }
 
-  /** Adds a sync. Everything up to `lastProposed` was proposed before it. */
+  /**
+   * Queues a sync request. `lastProposed` is the zxid of the last proposal before the sync arrived.
+   */
   add(token: number, link: LinkId | undefined, lastProposed: Zxid): void {
     if (link !== undefined && this.#isApaches(link)) {
       const { last, delivered } = this.#core.history
@@ -75,7 +82,10 @@ export class SyncRequests {
     this.answer()
   }
 
-  /** Answers the syncs of Apache learners. Call this right after the commit of `zxid` is sent. */
+  /**
+   * Answers the Apache learners' syncs that were waiting for commits up to `zxid`. Call this right
+   * after the commit of `zxid` is sent.
+   */
   committed(zxid: Zxid): void {
     for (let first = this.#plain[0]; first !== undefined; first = this.#plain[0]) {
       if (first.zxid > zxid) return
@@ -90,9 +100,9 @@ export class SyncRequests {
   }
 
   /**
-   * Answers all syncs that can be answered, oldest first. Apache's SYNC has the zxid 0. Our SYNC
-   * has the zxid of a transaction, and an observer master passes the answer on after that
-   * transaction.
+   * Answers all syncs that are ready, oldest first. Apache's SYNC packet always has the zxid 0, but
+   * ours has the zxid of the last proposal before the sync. An observer master uses that zxid to
+   * send the transaction to its observer before it forwards the answer.
    */
   answer(): void {
     const { delivered } = this.#core.history
@@ -131,11 +141,15 @@ export class SyncRequests {
     return false
   }
 
-  /** Pings all learners. Returns the number of the round, which their answers confirm. */
+  /**
+   * Starts a new round of pings to all learners, and returns the round's number. The round is
+   * confirmed when a quorum has answered.
+   */
   beginRound(lastProposed: Zxid): number {
     const round = ++this.#round
     this.ping(lastProposed)
-    // Check for confirmation at once, because a leader that is the only voter needs no answers.
+    // Check right away whether the round is confirmed. A leader that is the only voter needs no
+    // answers.
     this.#confirm(lastProposed)
     return round
   }

@@ -9,7 +9,7 @@ export interface Vote {
   readonly peerEpoch: bigint
 }
 
-/** How an election ends. */
+/** The outcome of an election. */
 export interface Decision extends Vote {
   /**
    * True if the leader already has a quorum without this member. False if this member's vote is
@@ -21,7 +21,7 @@ export interface Decision extends Vote {
 }
 
 /**
- * The round of the vote for an appointed leader, which belongs to no election (quorum.md
- * "Activating a configuration").
+ * The `round` of a vote for a leader that was appointed instead of elected (quorum.md "Activating a
+ * configuration"). No election has this round number.
  */
 export const APPOINTED_ROUND = -1n

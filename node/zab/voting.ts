@@ -28,8 +28,8 @@ export class Voting {
   }
 
   /**
-   * Whether this member has given up the leadership. It becomes a candidate again if no other
-   * leader is found.
+   * Whether this member has resigned as leader. If no other leader is found, the member becomes a
+   * candidate again.
    */
   get isResigned(): boolean {
     return this.#isResigned && !this.#isStopping
@@ -59,8 +59,8 @@ export class Voting {
   }
 
   /**
-   * Adopts the round in which an established ensemble elected its leader, which may be an earlier
-   * one.
+   * Switches to the election round in which an established ensemble elected its leader. That round
+   * may be earlier than this member's current round.
    */
   join(round: bigint): void {
     this.#round = round
@@ -78,8 +78,8 @@ export class Voting {
   }
 
   /**
-   * Puts the leader's new epoch into the vote that this member sends to others. Until now, the vote
-   * had the epoch that the leader had during the election.
+   * Puts the leader's new epoch into the vote that this member sends to others. It replaces the
+   * epoch that the leader had during the election.
    */
   establish(epoch: number): void {
     this.#vote = { ...this.#vote, peerEpoch: BigInt(epoch) }
@@ -101,8 +101,9 @@ export class Voting {
   }
 
   /**
-   * Notes that this leader ends its epoch because a voter has accepted `epoch`. The next epoch will
-   * be high enough for the voter, even if the voter connects too late to report its epoch again.
+   * Records that a voter has already accepted `epoch`, so this leader can't continue with its own
+   * epoch. The next time that this member leads, it chooses an epoch above `epoch`. It does so even
+   * if that voter reconnects too late to report the epoch again.
    */
   skipEpoch(epoch: number): void {
     this.#epochFloor = epoch

@@ -1,4 +1,7 @@
-/** Turns a step into API calls. Every step can be repeated, and fails if its object has changed. */
+/**
+ * Carries out a step of the plan through API calls. It is safe to repeat a step. A step fails if
+ * the object that it acts on has changed since the step was planned.
+ */
 
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Hash, Random } from '../../lib/base/ports.ts'
@@ -35,7 +38,7 @@ export interface ActPorts {
   readonly pki: Pki
 }
 
-/** Thrown if a step can't be carried out. The next reconciliation decides again. */
+/** Thrown if a step can't be carried out. The next reconciliation then plans a new step. */
 export class StepError extends Error {
   readonly reason: string
 
@@ -154,10 +157,10 @@ function remove(
 }
 
 /**
- * Restarts a pod. If the pod's file systems are waiting to grow, the restart is first recorded on
- * their claims, so that the operator doesn't restart the pod again if this restart doesn't help.
- * The record holds the pod's uid, and counts only once that pod is gone. So if the operator crashes
- * between writing the record and restarting the pod, the restart is still made.
+ * Restarts a pod. `growing` lists the PVCs whose file systems need this restart in order to grow.
+ * They are annotated first, so that the operator doesn't restart the pod again if the restart
+ * doesn't help. The annotation holds the pod's uid, and counts only after that pod is gone. So if
+ * the operator crashes between the annotation and the restart, it still restarts the pod later.
  */
 async function restart(
   { kube }: ActPorts,
@@ -176,10 +179,12 @@ async function restart(
 }
 
 /**
- * Evicts a pod. Using an eviction makes restarts and node drains share one disruption budget, so
- * together they never stop two voters at once. If the operator may not evict pods, or the pod has a
- * second budget, the pod is deleted instead. In that case, the quorum is protected only by the
- * planner's check that the ensemble is settled.
+ * Evicts a pod. Evictions and node drains respect the same PodDisruptionBudget, so a restart and a
+ * drain never stop two voters at once.
+ *
+ * The pod is deleted instead if the operator isn't allowed to evict pods, or if a second
+ * PodDisruptionBudget selects the pod. The quorum is then protected only by the planner's earlier
+ * check that the ensemble has a stable leader and synchronised voters.
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {
@@ -216,7 +221,8 @@ async function reconfigure(
     (error: unknown) => ({ ok: false, reason: `outcome unknown, ${String(error)}` }) as const,
   )
   if (outcome.ok) return
-  // Another client has changed the configuration. The next reconciliation sees it.
+  // The reconfig can fail because another client has changed the configuration. The next
+  // reconciliation reads the current configuration.
   throw new StepError('ReconfigRefused', `${step.leader.name} refuses: ${outcome.reason}`)
 }
 

@@ -35,14 +35,17 @@ export async function applyAll(
 }
 
 /**
- * Replaces the whole pod template of an existing StatefulSet. Server-side apply would merge our
- * template with the fields of other clients. After `kubectl rollout undo`, for example, a variable
- * could end up with both `value` and `valueFrom`, which the API server rejects.
+ * Replaces the whole pod template of an existing StatefulSet. Server-side apply would instead merge
+ * our template with fields that other clients have set. After `kubectl rollout undo`, for example,
+ * an environment variable could end up with both `value` and `valueFrom`, which the API server
+ * rejects.
  *
- * Kubernetes tracks the owner of replaced fields separately from the owner of applied ones, so
- * after one replacement, every later change needs a replacement too. The call fails if the
- * StatefulSet's generation is no longer `generation`. Otherwise it could overwrite a `kubectl
- * rollout restart` that a user has run since the observation.
+ * Kubernetes records a replace and an apply as different owners of the fields. So after the
+ * template has been replaced once, every later change must replace it too.
+ *
+ * The call fails if the StatefulSet has changed since the operator read it, that is, if its
+ * generation is no longer `generation`. This check protects a `kubectl rollout restart` that a user
+ * has just run from being overwritten.
  */
 async function prepareSet(
   kube: KubeApi,

@@ -1,4 +1,7 @@
-/** Writes the Secrets of the member TLS that the operator manages (plan/certificates.ts). */
+/**
+ * Writes the Secrets for TLS between members, if the operator manages those certificates
+ * (plan/certificates.ts).
+ */
 import { defined } from '../../lib/base/defined.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
@@ -21,8 +24,8 @@ interface Ports {
 }
 
 /**
- * Writes one of the two Secrets. Rejects with a conflict if the Secret or the CA has changed since
- * the step was planned.
+ * Writes the CA's Secret or the members' Secret. Rejects with a conflict if that Secret or the CA
+ * has changed since the step was planned.
  */
 export async function writeCertificates(
   ports: Ports,
@@ -54,8 +57,9 @@ export async function writeCertificates(
 }
 
 /**
- * Returns the labels of one of the two Secrets. The CA's Secret doesn't get the cluster's label, so
- * that an operator with `guardPods` refuses to mount it into a pod.
+ * Returns the labels for the CA's Secret or the members' Secret. The CA's Secret doesn't get the
+ * label that names the cluster. If the operator's option `guardPods` is on, pods may mount only
+ * Secrets with that label, so no pod can mount the CA's Secret.
  */
 function labelsOf(secret: string, { name }: ObjectMeta): Labels {
   const { [Label.cluster]: _cluster, ...others } = commonLabels(name)

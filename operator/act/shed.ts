@@ -1,12 +1,15 @@
-/** Carries out a round of a rebalancing or of a drain. */
+/**
+ * Makes members close a batch of client connections, to rebalance the clients or to drain a member.
+ */
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import type { PodShed } from '../plan/steps.ts'
 import { type ActPorts, credentialsOf } from './act.ts'
 
 /**
- * Tells members to close client connections. If a member refuses, that is only reported as an
- * event. The planner stops by itself when its rounds of closing connections have no effect.
+ * Tells members to close client connections. If a member refuses, this function only records a
+ * Kubernetes event. It need not stop further attempts, because the planner gives up by itself when
+ * closing connections has no effect.
  */
 export async function shedClients(
   { kube, ensemble }: ActPorts,

@@ -1,4 +1,7 @@
-/** The part of the spec that names the former owner of the volumes: spec.adoptFrom. */
+/**
+ * The schema of spec.adoptFrom, which says how the ensemble whose volumes are taken over was
+ * installed.
+ */
 import type { Field, ValidationRule } from './schema.ts'
 
 export const ADOPT_FROM: Field = {

@@ -10,8 +10,10 @@ import {
 } from './schema.ts'
 
 /**
- * How a pod uses `spec.auth`. `clients` means passwords for clients only. The other values are the
- * stages of switching to passwords between members.
+ * The ways in which a pod can use `spec.auth`. With `clients`, only clients log in with passwords.
+ * To switch on passwords between members, the pods go through three more stages. Members first
+ * accept a password from each other (`accepted`), then send one (`spoken`), and finally demand one
+ * (`required`).
  */
 export const AUTH_STAGES = ['clients', 'accepted', 'spoken', 'required'] as const
 
@@ -19,7 +21,10 @@ export type AuthStage = (typeof AUTH_STAGES)[number]
 
 const LABEL = '[a-z0-9]([-a-z0-9]*[a-z0-9])?'
 
-/** A user name. It can't contain `/`, which the operator reserves for the names of tenants. */
+/**
+ * The schema of a user name. The name can't contain `/`, because the operator names the users of
+ * other namespaces `<namespace>/<name>`.
+ */
 export const USER_NAME = {
   kind: 'string',
   maxLength: 63,
@@ -32,8 +37,8 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
   pattern: '^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$',
   rules: [
     {
-      // ZooKeeper would mistake a znode named `zookeeper_limits` or `zookeeper_stats` for one of
-      // the znodes that hold its parent's quota.
+      // A znode's quota is stored in children named `zookeeper_limits` and `zookeeper_stats`.
+      // ZooKeeper would mistake a user's znode with either name for one of those.
       rule: "!self.matches('^/zookeeper(/|$)|/zookeeper_(limits|stats)(/|$)')",
       message:
         'expected a path outside /zookeeper, without the names zookeeper_limits and zookeeper_stats',

@@ -8,7 +8,10 @@ import {
   type ValidationRule,
 } from './schema.ts'
 
-/** A relative path in which no part is `..` or begins like an option. */
+/**
+ * Matches a relative path whose components don't begin with `.` or `-`. That rules out `..`, and
+ * names that look like command-line options.
+ */
 const RELATIVE_PATH = '^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$'
 const ZXID = '0x[0-9a-fA-F]{1,16}'
 const TIME =

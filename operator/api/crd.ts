@@ -36,8 +36,9 @@ const QUANTITY_OF_KUBERNETES = {
 } as const
 
 /**
- * A map of quantities in which `memory` has a type, because CEL rules can only read typed fields.
- * The operator itself checks the quantities of resources that aren't listed here.
+ * The schema for a map from resource names to quantities. It gives `memory` a type, because CEL
+ * rules can only read typed fields. For resources that aren't listed here, the operator checks the
+ * quantities itself.
  */
 const WITH_MEMORY_FIELD: JsonObject = {
   type: 'object',
@@ -89,9 +90,9 @@ export function renderCrd(resource: Resource): JsonObject {
 }
 
 /**
- * The default status, which an object has until the operator writes one. Without
- * `observedGeneration`, Helm 4 and Flux would treat the object as ready. Despite this default,
- * validation rules see no status when an object is created.
+ * The status that an object has until the operator writes one. Helm 4 and Flux would treat the
+ * object as ready if its status had no `observedGeneration`. Validation rules don't see this
+ * default status while the object is being created.
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
 

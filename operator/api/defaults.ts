@@ -1,11 +1,11 @@
 /**
- * Fills in defaults as the API server does. Needed for manifests that are rendered or tested
- * without an API server, and for objects of an older CRD.
+ * Fills in defaults as the API server does. This is needed for manifests that are rendered or
+ * tested without an API server, and for objects that were stored under an older CRD.
  */
 import type { Json, JsonObject } from './crd.ts'
 import type { Schema } from './schema.ts'
 
-/** `value`, with the defaults of `schema` wherever a field is missing. */
+/** Returns `value` with each missing field set to its default from `schema`. */
 export function withDefaults(schema: Schema, value: Json | undefined): Json | undefined {
   const given = value ?? ('default' in schema ? schema.default : undefined)
   if (given === undefined) return undefined

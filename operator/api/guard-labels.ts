@@ -1,7 +1,7 @@
 /**
- * With `guardPods`, a cluster may use a Secret, claim or ServiceAccount only if that object's
- * labels name the cluster. Only users who may edit the object can set those labels, so the labels
- * prove their consent.
+ * With `guardPods`, a cluster may use a Secret, PersistentVolumeClaim or ServiceAccount only if
+ * that object's labels name the cluster. Setting those labels requires permission to edit the
+ * object. So the labels prove that a user with this permission has consented.
  */
 
 import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'

@@ -1,6 +1,6 @@
 /**
- * The stages of switching to Kerberos between members (docs/servers/sasl.md). Two members can
- * connect only if their stages are equal or adjacent.
+ * The stages that members go through when they switch to Kerberos for their connections to each
+ * other (docs/servers/sasl.md). Two members can connect only if their stages are equal or adjacent.
  */
 export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 
@@ -8,7 +8,7 @@ export const KERBEROS_STAGES = ['accepted', 'spoken', 'required'] as const
 export interface KerberosSetup {
   readonly secretName: string
   readonly krb5Conf: string
-  /** Kerberos between members, or undefined if only clients use it. */
+  /** The settings for Kerberos between members, or undefined if only clients use Kerberos. */
   readonly members:
     | { readonly stage: (typeof KERBEROS_STAGES)[number]; readonly principal: string }
     | undefined

@@ -1,17 +1,17 @@
 /** Constants that the API, the planner and the manifests share. */
 
 /**
- * Ids of observers. Each pool has a block of 20 ids, and the first block starts at 20. The last id
- * is 239. The low byte of an id becomes the top byte of the member's session ids, so with ids
- * above 255 two members could create the same session id.
+ * The server ids of observers. Each pool has a block of 20 ids. The first block starts at 20, and
+ * the last block ends at 239. The ids stay below 256, because only the low byte of a server id goes
+ * into session ids. With higher ids, two members could create the same session id.
  */
 export const POOL_IDS = 20
 export const POOL_FIRST_ID = 20
 export const POOLS_MAX = 11
 
 /**
- * The highest member id. A member's id is the first byte of its session ids, and the byte 255 is
- * reserved there for TTL znodes.
+ * The highest member id. A member's id is the first byte of its session ids. That byte can't be
+ * 255, because an ephemeral owner that starts with 255 marks a TTL znode.
  */
 export const ID_MAX = 254
 
@@ -61,8 +61,8 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
   'sslQuorum',
   'portUnification',
   'quorum.auth.',
-  // These two keys could lock the operator out, because it connects to the leader like any client
-  // and has no SASL user.
+  // These two keys could lock the operator out. The operator connects to the leader as an ordinary
+  // client, and has no SASL user.
   'leaderServes',
   'sessionRequireClientSASLAuth',
 ]

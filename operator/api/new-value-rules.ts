@@ -2,10 +2,11 @@
 import type { NewValueRule, Schema, ValidationRule } from './schema.ts'
 
 /**
- * Turns each NewValueRule into two CEL rules at the root of the resource, one for new objects and
- * one for updates. They must be at the root because only a rule there can see the status, whose
- * absence identifies a new object. A rule on the field itself would also miss the update that first
- * adds the field, because the API server skips rules that use `oldSelf` if there is no old value.
+ * Turns each NewValueRule into two CEL rules, one for new objects and one for updates. Both are
+ * attached to the root of the resource, for two reasons. First, a new object is recognised by its
+ * missing status, which only a rule at the root can see. Second, the API server skips a rule that
+ * uses `oldSelf` if there is no old value. A rule on the field itself would therefore miss the
+ * update that first adds the field.
  */
 export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
   return [...withPaths(spec, ['spec'])].flatMap(([rule, names]) => {
@@ -13,7 +14,7 @@ export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
     const about = { message: rule.message, fieldPath: `.${names.join('.')}` }
     return [
       { rule: `has(self.status) || ${now}`, ...about },
-      // A value that was already invalid may stay.
+      // An update is also accepted if the old value was already invalid.
       { rule: `!has(self.status) || ${now} || !(${before})`, ...about },
     ]
   })

@@ -22,7 +22,7 @@ export interface ZkCluster {
   readonly meta: ObjectMeta
   readonly spec: ZkClusterSpec
   readonly status: ZkClusterStatus
-  /** The id of the first voter, as observed. If it is absent, the id is 1. */
+  /** The server id of the first voter, as the operator has observed it. The default is 1. */
   readonly firstId?: number
 }
 

@@ -84,8 +84,8 @@ const NAME: Field = {
 }
 
 /**
- * A rule that each name occurs only once. Kubernetes would reject a duplicate too, but without
- * saying which list it is in.
+ * Returns a rule that no two entries of a list have the same value in the field `key`. Kubernetes
+ * would reject a duplicate too, but without saying which list it is in.
  */
 function onceEach(key: string, what: string): NewValueRule {
   return {
@@ -95,10 +95,10 @@ function onceEach(key: string, what: string): NewValueRule {
 }
 
 /**
- * Wraps rules about a list so that they pass if some entry lacks the field `key`. Such entries
- * never worked, and another rule rejects new ones. But an existing object may have one, and then
- * the unwrapped rules would fail to evaluate, which would keep the operator from writing the
- * status.
+ * Wraps validation rules for a list so that they pass if any entry lacks the field `key`. An entry
+ * without that field is invalid, and another rule rejects new ones, but an existing object may
+ * still have one. The original rules would fail to evaluate on that object, and the operator could
+ * then not write the object's status.
  */
 function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
   return newValueRules.map(({ holds, message }) => ({
@@ -204,8 +204,8 @@ function listOf(names: readonly string[]): string {
 }
 
 /**
- * Some features, such as TLS, add a volume to the members' pods. These rules forbid a user's volume
- * with the same name, but only while the feature is on.
+ * Some features, such as TLS, add a volume to the members' pods. While such a feature is on, these
+ * rules forbid users to add a volume of the same name.
  */
 export const OPTIONAL_VOLUMES: readonly NewValueRule[] = [
   ['log', 'storage', 'log'],

@@ -1,4 +1,4 @@
-/** The fields of a ZkCluster with which the operator spreads clients. */
+/** The ZkCluster fields that control how the operator rebalances clients across the members. */
 import { POOLS_MAX } from './limits.ts'
 import { type Field, integer } from './schema.ts'
 

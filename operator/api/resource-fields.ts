@@ -2,8 +2,9 @@
 import type { Field, ForeignSchema } from './schema.ts'
 
 /**
- * The schema of resources, which the CRD checks itself. Otherwise Kubernetes would refuse a bad
- * value much later, when a StatefulSet is applied, without naming the field or the value.
+ * The schema of a container's resources. The CRD validates these values itself. Otherwise
+ * Kubernetes would refuse a bad value much later, when a StatefulSet is applied, and its error
+ * wouldn't name the field or the value.
  */
 export const RESOURCES: ForeignSchema = {
   kind: 'foreign',
@@ -34,9 +35,9 @@ export const RESOURCES: ForeignSchema = {
 }
 
 /**
- * The schema for a map of resources whose `memory` must be at least `leastMi` MiB. It also allows
- * 0, which means no limit to Kubernetes. This schema's rule ignores invalid quantities, because
- * another rule rejects them.
+ * Returns the schema for a map of resources whose `memory` must be at least `leastMi` MiB. A value
+ * of 0 is allowed too, because Kubernetes treats it as no limit. This schema's rule ignores invalid
+ * quantities, because another rule rejects them.
  */
 function memoryFrom(leastMi: number, description: string): Field {
   const holds = (of: string): string => {

@@ -1,4 +1,7 @@
-/** The status of an attempt to make room for a voter (plan/room.ts). */
+/**
+ * The schema of the status that the operator writes while it frees up capacity for a voter's pod
+ * (plan/room.ts).
+ */
 import { POOLS_MAX } from './limits.ts'
 import { type Field, integer } from './schema.ts'
 

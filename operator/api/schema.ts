@@ -4,7 +4,7 @@
  * if any of them is outdated.
  */
 
-/** A CEL rule for the API server. With `oldSelf`, it applies to updates only. */
+/** A CEL rule for the API server. A rule that mentions `oldSelf` applies only to updates. */
 export interface ValidationRule {
   readonly rule: string
   readonly message: string
@@ -13,11 +13,13 @@ export interface ValidationRule {
 }
 
 /**
- * A rule that was added after a release, so existing objects may break it. Users must still be able
- * to edit such an object, and the operator must still be able to write its status. So the rule
- * applies only to new objects, which have no status yet, and to updates that introduce an invalid
- * value. The API server's own tolerance of unchanged values (validation ratcheting) isn't enough,
- * because it checks a map or an object again when any other part of it changes.
+ * A validation rule that was added after a release, so existing objects may violate it. Users must
+ * still be able to edit such an object, and the operator must still be able to write its status. So
+ * the rule applies only to new objects and to updates that introduce an invalid value. An object
+ * counts as new if it has no status yet.
+ *
+ * The API server's validation ratcheting also tolerates unchanged values, but it isn't enough. When
+ * one entry of a map or object changes, ratcheting validates all the other entries again.
  */
 export interface NewValueRule {
   /**
@@ -30,10 +32,16 @@ export interface NewValueRule {
 interface Common {
   /** One paragraph for users. The first sentence must make sense alone. */
   readonly description: string
-  /** Marks a status field that only the operator reads. The reference leaves it out. */
+  /**
+   * Marks a status field that only the operator reads. Such a field is left out of the reference
+   * documentation.
+   */
   readonly isInternal?: boolean
   readonly rules?: readonly ValidationRule[]
-  /** Rules for new values only. They work only if all parents of the field are objects. */
+  /**
+   * Rules that apply only to new or changed values. They work only if every enclosing field is an
+   * object, not a list or a map.
+   */
   readonly newValueRules?: readonly NewValueRule[]
 }
 
@@ -118,8 +126,8 @@ export interface ListSchema extends Common {
 interface QuantitiesSchema extends Common {
   readonly kind: 'quantities'
   /**
-   * If true, CEL rules can read the entry `memory`. Don't set this inside a list, where the API
-   * server rejects such rules as too expensive.
+   * If true, CEL rules can read the map's `memory` entry. Don't set this for a map inside a list,
+   * because the API server rejects such rules there as too expensive.
    */
   readonly hasMemoryField?: boolean
 }
@@ -131,9 +139,9 @@ export interface ForeignSchema extends Common {
   readonly type: string
   readonly default?: ForeignValue
   /**
-   * The fields that the CRD checks itself instead of leaving them to Kubernetes. A field is listed
-   * if a CEL rule uses it, or if the error that Kubernetes would report later doesn't name the
-   * field.
+   * The fields of the Kubernetes type that the CRD declares and validates. A field is declared for
+   * one of two reasons: a CEL rule uses it, or Kubernetes would later reject an invalid value
+   * without naming the field.
    */
   readonly fields?: Readonly<Record<string, Field>>
   /** If true, `fields` is complete, and no other fields are allowed. */

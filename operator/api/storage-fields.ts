@@ -41,10 +41,10 @@ function volume(name: string, description: string): ObjectSchema {
 }
 
 /**
- * The rules that keep volumes from shrinking. They compare the new size with the size in the
- * status, or with the old spec if the status has none yet. These rules are at the root of the
- * resource, because a rule sees only the field that it is attached to, and these rules need both
- * the spec and the status.
+ * The validation rules that keep volumes from shrinking. They compare the new size with the size in
+ * the status. If the status has no size yet, they use the size in the old spec. The rules are
+ * attached to the root of the resource, because only a rule at the root can read both the spec and
+ * the status.
  */
 export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).map(volume => {
   const size = (self: string): string => `${self}.spec.storage.${volume}.size`
@@ -129,8 +129,8 @@ export const STORAGE: ObjectSchema = {
       message: 'log: not allowed with ephemeral storage',
     },
     {
-      // `has(self.data)` is needed because the API server also checks rules against the default
-      // `{}`.
+      // `has(self.data)` is needed because the API server also checks these rules against the
+      // default value `{}`, which has no `data`.
       rule: '!has(self.data) || !has(self.data.restoreFrom) || !self.ephemeral',
       message: 'restoreFrom: not allowed with ephemeral storage',
     },

@@ -70,8 +70,9 @@ export const TLS: Field = {
             'issues. Remove them, or remove secretName',
         },
         {
-          // As an exception, `secretName` may be added or removed if it names the Secret that the
-          // operator manages. Users need that to prepare a rollback to a version before 0.4.0.
+          // `secretName` normally can't be added or removed. The exception is the name of the
+          // Secret that the operator manages. Users need this exception to prepare a rollback to a
+          // version before 0.4.0.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
             "(has(self.secretName) && self.secretName.endsWith('-managed-tls')) || " +

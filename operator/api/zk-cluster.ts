@@ -76,8 +76,8 @@ const NUMBER_RULE: ValidationRule = {
 }
 
 /**
- * Limits how much a timing setting may change at once, since members with old and new values must
- * work together during a rolling restart.
+ * Limits how much tickTime, initLimit and syncLimit may change in one update. During a rolling
+ * restart, members with the old values must work together with members that have the new ones.
  */
 const TIMING_RULE: ValidationRule = {
   rule: Object.entries(DEFAULT_TIMES)
@@ -117,7 +117,10 @@ const PASSWORD_RULE: NewValueRule = {
     'valueFrom.secretKeyRef',
 }
 
-/** The CEL rule for refused keys, generated from the same list as the documentation. */
+/**
+ * Returns the CEL rule that rejects the keys that users may not set in `spec.config`. The rule and
+ * the documentation are both generated from `REFUSED_CONFIG_KEYS`.
+ */
 function refusedKeysRule(): ValidationRule {
   const whole = REFUSED_CONFIG_KEYS.filter(key => !key.endsWith('.'))
   const families = REFUSED_CONFIG_KEYS.filter(key => key.endsWith('.'))

@@ -19,12 +19,12 @@ import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts
  */
 export const USERS_MAX = 500
 
-/** Why objects are refused, by uid. */
+/** Maps the uid of each refused ZkUser or ZkNode to the reason for refusing it. */
 export type Refusals = ReadonlyMap<string, Finding>
 
 /**
- * Returns the tenant of a namespace. It is undefined for the cluster's own namespace, and for one
- * that may not use the cluster.
+ * Returns the entry of `spec.tenants` that applies to a namespace. Returns undefined for the
+ * cluster's own namespace, and for a namespace that isn't allowed to use the cluster.
  */
 export function findTenant(
   { meta, spec }: ZkCluster,
@@ -49,7 +49,7 @@ function notAllowed({ meta }: ZkCluster, object: Application): Finding {
   return no('NamespaceNotAllowed', `expected the namespace ${object.meta.namespace} in ${where}`)
 }
 
-/** The name for log-ins and ACLs. */
+/** Returns the name with which a ZkUser logs in, and which ACLs use for it. */
 export function loginName(cluster: ZkCluster, { meta, spec }: ZkUser): string {
   const name = spec.username ?? meta.name
   return meta.namespace === cluster.meta.namespace ? name : `${meta.namespace}/${name}`
@@ -72,9 +72,9 @@ export function allowedSubtrees(
 }
 
 /**
- * Decides which objects are refused. Objects that were already granted a user name or a path are
- * checked first. That way they keep it, even if an older object that wants the same name or path
- * becomes eligible later.
+ * Decides which ZkUsers or ZkNodes are refused. Objects that have already been granted their user
+ * name or path (`holds`) are checked first. So they keep that name or path, even if an older object
+ * later qualifies for the same one.
  */
 function refusalsOf<T extends Application>(
   objects: readonly T[],
@@ -92,8 +92,8 @@ function refusalsOf<T extends Application>(
 }
 
 /**
- * Decides which ZkUsers are refused. `holders` has the uids of those whose passwords the members
- * already have.
+ * Decides which ZkUsers are refused. `holders` contains the uids of the ZkUsers whose passwords the
+ * members already have. Those ZkUsers take precedence if two ZkUsers ask for the same user name.
  */
 export function refusedUsers(
   cluster: ZkCluster,
@@ -127,9 +127,9 @@ function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
 
 /**
  * Returns why the data of a deleted ZkNode must be kept, or undefined if it may be deleted. The
- * data is kept if another ZkNode is waiting for the same subtree, because it may really be that
- * ZkNode's data. Only the status records which ZkNode owns a subtree, and the status is lost when
- * the objects are restored from a backup.
+ * data is kept if another ZkNode was refused because it asks for an overlapping subtree. That other
+ * ZkNode may be the real owner of the data. Only a ZkNode's status records that it owns a subtree,
+ * and the status is lost when ZkNodes are restored from a backup.
  */
 export function reasonToKeepData(
   node: ZkNode,

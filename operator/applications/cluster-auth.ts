@@ -33,8 +33,9 @@ export interface AuthState {
 }
 
 /**
- * Whether the operator may write the Secret. It may not if the Secret belongs to something else, or
- * is being deleted with an earlier cluster.
+ * Checks whether the operator may write the Secret with the logins. It may not if someone else
+ * manages the Secret. It also may not if an earlier ZkCluster still owns the Secret, which is then
+ * deleted together with that ZkCluster.
  */
 export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boolean {
   if (secret === undefined) return true
@@ -43,9 +44,9 @@ export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boo
 }
 
 /**
- * Writes the Secret, and restricts or opens the ACL of the root znode. The Secret's annotations
- * report the progress to the planner. Returns false if work is left that the operator can do
- * without a user's help.
+ * Writes the Secret with the logins, and restricts or opens the ACL of the root znode. The planner
+ * reads the progress from the Secret's annotations. Returns false if work remains and the operator
+ * should try again. Returns true if all is done, or if the remaining work needs a user's help.
  */
 export async function reconcileAuth(
   ports: PasswordPorts,
@@ -67,13 +68,14 @@ export async function reconcileAuth(
     })
     written = await applyChanged(ports.kube, cluster, wanted, written)
   }
-  // Until a migration is finished, leave the root as it was, so that a rollback finds it unchanged.
+  // Until a migration is finished, don't restrict the ACL of the root znode, so that the ACL is
+  // unchanged after a rollback.
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
   const wasClosed = mark(Annotation.rootClosed) === 'true'
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
-  // Before restricting the ACL of the root znode, record in the Secret that it may be restricted.
-  // The operator then knows to lift the restriction later, even if it crashes right after setting
-  // the ACL.
+  // Before restricting the ACL of the root znode, note in the Secret that the ACL may be
+  // restricted. If the operator crashes right after setting the ACL, the note still tells it that
+  // there may be a restriction to lift later.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
   // Pods that are older than the ZkCluster belong to an earlier one with the same name.
@@ -93,8 +95,8 @@ export async function reconcileAuth(
 }
 
 /**
- * Returns the login that members use with each other. If the given password is unusable, they keep
- * their current one.
+ * Returns the login that members use to authenticate to each other. If the password from
+ * `spec.auth.members` is unusable, returns the current login together with an error message.
  */
 async function memberLogin(
   ports: PasswordPorts,

@@ -42,7 +42,8 @@ export async function reconcileFinalizer(
 }
 
 /**
- * Removes the finalizer. `problem` says why the data stays although the spec asks for its deletion.
+ * Removes the finalizer. If the spec asks for the data to be deleted but that wasn't done,
+ * `problem` gives the reason for a warning event.
  */
 export async function release(kube: KubeApi, node: ZkNode, problem?: string): Promise<void> {
   if (!node.finalizers.includes(FINALIZER)) return
@@ -58,8 +59,8 @@ export async function release(kube: KubeApi, node: ZkNode, problem?: string): Pr
 type Removal = (() => Promise<boolean>) | string
 
 /**
- * Deletes the znodes of a ZkNode that is being deleted. The ZkNode must be the one that was granted
- * its path. Returns false if work is left.
+ * Deletes the znodes of a ZkNode that is being deleted. The caller must make sure that the path
+ * belongs to this ZkNode. Returns false if the deletion isn't finished yet.
  */
 export async function deleteData(
   kube: KubeApi,

@@ -47,15 +47,13 @@ export function behind(members: readonly MemberPod[], revision: number): readonl
   return members.filter(({ answer }) => (answer?.loginRevision ?? revision) < revision)
 }
 
-/**
- * This long after a Secret has changed, kubelets have updated its mounted copies without being
- * prompted.
- */
+/** The time within which kubelets update the mounted copies of a changed Secret on their own. */
 const KUBELET_SYNC_MS = 120_000
 
 /**
- * Changes an annotation on the pods that have outdated logins, which makes their kubelets update
- * the mounted Secret at once. If the operator lacks that permission, the update just takes longer.
+ * Changes an annotation on the pods that have outdated logins. This makes their kubelets update the
+ * mounted Secret at once. If the operator isn't allowed to annotate pods, the update just takes
+ * longer.
  */
 export async function refreshMounts(
   kube: KubeApi,

@@ -42,7 +42,7 @@ function limitedBy(top: string): Finding {
   return yes('Applied', `${MATCHES.message}; ${quota}`)
 }
 
-/** Reconciles a ZkNode that has been granted its path. */
+/** Reconciles a ZkNode. The caller has already checked that the ZkNode may use its path. */
 export async function reconcileNode(
   state: NodeState,
   node: ZkNode,
@@ -50,7 +50,8 @@ export async function reconcileNode(
   const { kube, tree, discovery } = state
   const { path, quota } = node.spec
   const before = { ...node.status, path }
-  // If no leader answers, a ready ZkNode stays ready, because an election doesn't affect its znode.
+  // If no leader answers, a ZkNode that was Ready stays Ready. A leader election doesn't affect the
+  // ZkNode's znode.
   const unheard = (message: string) =>
     [wasReady(node) ? MATCHES : no('ClusterNotReady', message), before] as const
   const hosts = textAt(discovery, 'ZOOKEEPER_HOSTS')

@@ -1,10 +1,13 @@
-/** Errors that become the condition Ready of one ZkUser or ZkNode. */
+/** Errors that are reported in the Ready condition of a single ZkUser or ZkNode. */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { Finding } from '../plan/finding.ts'
 import { no } from '../plan/finding.ts'
 
-/** Thrown with the reason why an object isn't ready. It ends the work on that object only. */
+/**
+ * Thrown when a ZkUser or ZkNode isn't ready, with the reason. It stops the work on that one
+ * object, and the other objects are still processed.
+ */
 export class NotReadyError extends Error {
   readonly finding: Finding
 
@@ -15,8 +18,8 @@ export class NotReadyError extends Error {
 }
 
 /**
- * Converts an error to a condition, so that a namespace that is terminating or over its quota
- * doesn't hold up the objects of other namespaces. Unexpected errors are rethrown.
+ * Converts an expected error into the object's condition, and rethrows any other error. That way, a
+ * namespace that is terminating or over its quota doesn't hold up the objects of other namespaces.
  */
 export function findingOf(error: unknown): Finding {
   if (error instanceof NotReadyError) return error.finding

@@ -18,7 +18,7 @@ export interface Application<Spec = ZkUserSpec | ZkNodeSpec, Status = ZkUserStat
   readonly kind: Kind
   readonly meta: ObjectMeta
   readonly finalizers: readonly string[]
-  /** When its deletion began. */
+  /** The time at which the deletion of this object began. */
   readonly deletedMs: number | undefined
   readonly spec: Spec
   readonly status: Status
@@ -81,7 +81,10 @@ export function keyOf({ kind, meta: { namespace, name } }: Application): ObjectK
   return { ...kind, namespace, name }
 }
 
-/** Whether the object was ready with its present spec. */
+/**
+ * Checks whether the object's status says that it is ready, and refers to the current generation of
+ * its spec.
+ */
 export function wasReady({ meta, status }: Application): boolean {
   const ready = status.conditions?.find(({ type }) => type === 'Ready')
   return ready?.status === 'True' && ready.observedGeneration === meta.generation

@@ -1,4 +1,4 @@
-/** The Secret of a ZkUser and the ConfigMap of a ZkNode. */
+/** Reads and writes the Secret that a ZkUser owns, and the ConfigMap that a ZkNode owns. */
 
 import type { Kind } from '../api/kinds.ts'
 import type { Labels, Manifest } from '../api/manifest.ts'
@@ -50,9 +50,9 @@ export async function getOwned(
 }
 
 /**
- * Applies a Secret or ConfigMap, with the cluster's `spec.labels` added. Skips the write if the
- * existing object, `found`, has an owner and already has the same data, labels and annotations.
- * Returns the resulting manifest.
+ * Applies a Secret or ConfigMap, with the cluster's `spec.labels` added, and returns the resulting
+ * manifest. `found` is the existing object. The write is skipped if that object has an owner and
+ * already has the wanted data, labels and annotations.
  */
 export async function applyChanged(
   kube: KubeApi,

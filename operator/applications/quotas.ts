@@ -1,7 +1,7 @@
 /**
- * The quotas with which a cluster limits its tenants. ZooKeeper applies only the nearest quota
- * above a znode, so a quota on a ZkNode would override the quota of its tenant. A ZkNode below a
- * tenant's quota therefore may not have a quota of its own.
+ * Sets the ZooKeeper quotas that limit a cluster's tenants. ZooKeeper applies only the nearest
+ * quota above a znode, so a quota on a ZkNode would override the quota of its tenant. That is why a
+ * ZkNode isn't allowed its own quota if it lies below a tenant's quota.
  */
 
 import { isWithin } from '../../lib/wire/paths.ts'
@@ -16,8 +16,8 @@ import { findTenant } from './admission.ts'
 export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
 
 /**
- * Sets the tenants' quotas. `namespaces` lists the namespaces that have ZkUsers or ZkNodes, because
- * the tenant entry `*` may apply to them.
+ * Sets the tenants' quotas. `namespaces` lists the namespaces that have ZkUsers or ZkNodes. It is
+ * needed for the wildcard entry `*` in `spec.tenants`, which names no namespace itself.
  */
 export async function applyTenantQuotas(
   tree: TreeSession,
@@ -28,8 +28,8 @@ export async function applyTenantQuotas(
   const subtrees = [...new Set([...named.filter(name => name !== '*'), ...namespaces])]
     .flatMap(namespace => findTenant(cluster, namespace) ?? [])
     .flatMap(({ paths, quota }) => paths.map(path => ({ path, quota })))
-    // If the subtrees of several tenants overlap, only the outermost quota is set. So handle
-    // subtrees with a quota first, and shorter paths before longer ones.
+    // If the subtrees of several tenants are nested, only the outermost one gets its quota. To
+    // achieve that, sort subtrees with a quota first, and shorter paths before longer ones.
     .sort((a, b) => Number(!a.quota) - Number(!b.quota) || a.path.length - b.path.length)
   const quotas = new Map<string, Usage | TreeError | undefined>()
   for (const { path, quota } of subtrees) {
@@ -45,7 +45,10 @@ function asTreeError(error: unknown): TreeError {
   throw error
 }
 
-/** The path of a tenant's quota that a quota on `path` would hide or replace. */
+/**
+ * Returns the path of a tenant's quota that conflicts with a new quota on `path`, if there is one.
+ * Two quotas conflict if they have the same path, or if one lies below the other.
+ */
 export function overlappingQuota(quotas: TenantQuotas, path: string): string | undefined {
   return [...quotas.keys()].find(top => isWithin(path, top) || isWithin(top, path))
 }

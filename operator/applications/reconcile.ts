@@ -1,6 +1,6 @@
 /**
- * One pass over the ZkUsers and ZkNodes of a cluster. These passes have their own queue, so they
- * neither wait for a rolling restart nor delay the repair of a member.
+ * Reconciles the ZkUsers and ZkNodes of a cluster. This work has its own queue, so it neither waits
+ * for a rolling restart nor delays the repair of a member.
  */
 
 import type { Clock } from '../../lib/base/ports.ts'
@@ -46,8 +46,9 @@ export interface ApplicationPorts extends PasswordPorts {
 }
 
 /**
- * The pause before the next pass, while work is left (`wait`) and otherwise (`rest`). The operator
- * isn't allowed to watch Secrets, so it notices a changed password only in the next pass.
+ * The pause before the next reconciliation: `wait` if work is left, and `rest` otherwise. The
+ * operator isn't allowed to watch Secrets, so it notices a changed password only in the next
+ * reconciliation.
  */
 const AGAIN_MS = { wait: 2000, rest: 30_000 } as const
 
@@ -103,7 +104,10 @@ export async function reconcileApplications(
   return { againMs: isSettled ? AGAIN_MS.rest : AGAIN_MS.wait, failed: false, isSettled }
 }
 
-/** Handles the objects in turn, and continues after a failure. Returns true if no work is left. */
+/**
+ * Calls `work` for each object, one after the other, and continues after a KubeError. Returns true
+ * if every call has returned true, which means that no work is left.
+ */
 async function each<T>(
   objects: readonly T[],
   work: (one: T) => Promise<boolean>,
@@ -130,9 +134,9 @@ async function report<Status extends Application['status']>(
 }
 
 /**
- * Handles the ZkUsers and ZkNodes that name a cluster which doesn't exist. A ZkNode remains the
- * owner of its path, because the next ZkCluster with this name may reuse the disks that hold its
- * data.
+ * Handles the ZkUsers and ZkNodes whose cluster doesn't exist. A ZkNode remains the owner of its
+ * znode path. The reason is that a new ZkCluster with the same name may reuse the old disks, which
+ * still hold that znode.
  */
 async function abandon(
   ports: ApplicationPorts,

@@ -1,4 +1,4 @@
-/** Turns ZkUsers into log-ins, and reports whether the members have them. */
+/** Creates a login for each ZkUser, and reports whether the members have received these logins. */
 
 import type { ZkCluster } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
@@ -48,8 +48,8 @@ export async function judgeUsers(
         login = { uid: meta.uid, name, password, since, previous: login?.password }
       }
     } catch (error) {
-      // Keep the previous password, so that the application isn't locked out while its Secret is
-      // being replaced.
+      // The new password couldn't be obtained. Keep the previous one, so that the application isn't
+      // locked out while its Secret is being replaced.
       const found = findingOf(error)
       problem = login
         ? { ...found, message: `${found.message}; the previous password remains valid` }
@@ -91,8 +91,9 @@ export function userStatus(
 }
 
 /**
- * Reports whether the members have a user's password. `isKnown` is true if all members had it
- * earlier. A member that is now unreachable is then assumed to have it too.
+ * Reports whether the members have a user's password. `isKnown` is true if all members had the
+ * password at an earlier check. In that case, a member that is now unreachable is assumed to still
+ * have the password.
  */
 function delivery(
   members: readonly MemberPod[],

@@ -4,7 +4,10 @@ import { hasEnded } from '../plan/rebalance.ts'
 import { OBSTACLES } from '../plan/scaling-obstacles.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
-/** Conditions that are reported as events, and the status that means a problem. */
+/**
+ * The types of conditions that are reported as events. Each type maps to the status that indicates
+ * a problem.
+ */
 const REPORTED: Readonly<Record<string, Condition['status']>> = {
   Degraded: 'True',
   QuorumAvailable: 'False',
@@ -23,11 +26,15 @@ const REPORTED: Readonly<Record<string, Condition['status']>> = {
 const SHORT = 'Electing'
 
 /**
- * The conditions of pools that are reported. Their other conditions repeat those of the cluster.
+ * The conditions of an observer pool that are reported as events. A pool's other conditions repeat
+ * those of the cluster.
  */
 const REPORTED_FOR_POOLS: Readonly<Record<string, Condition['status']>> = { Ready: 'False' }
 
-/** Reasons why the operator cannot manage a pool. A pool that is merely not ready gets no event. */
+/**
+ * The reasons of a `Ready=False` condition which mean that the operator can't manage an observer
+ * pool. Only these cause an event. A pool that is merely not ready yet gets none.
+ */
 const POOL_REFUSALS: readonly string[] = ['ClusterNotFound', 'NoFreeIds']
 
 export type Announcement = Omit<EventRecord, 'about'>
@@ -83,8 +90,8 @@ export function roomAnnouncements(
 }
 
 /**
- * The events for the first round of a rebalancing and for its end. A rebalancing that moves no
- * client has none.
+ * Returns an event when a rebalance starts to move clients, and another when it ends. A rebalance
+ * that moves no clients causes no events.
  */
 export function rebalanceAnnouncements(
   now: ZkClusterStatus,
@@ -103,7 +110,8 @@ export function rebalanceAnnouncements(
 }
 
 /**
- * An event for each step of a pool's autoscaler, and each new reason why it does not add observers.
+ * Returns an event when a pool's autoscaler changes the number of observers, or reports a new
+ * reason why it can't add observers.
  */
 export function scalingAnnouncements(
   { autoscaling: now }: ZkObserversStatus,
@@ -117,7 +125,7 @@ export function scalingAnnouncements(
   return isNewObstacle ? [{ type: 'Warning', reason: 'ScalingLimited', message }] : []
 }
 
-/** Events for a pool that the operator cannot manage. */
+/** Returns the events for an observer pool that the operator can't manage. */
 export function poolAnnouncements(
   now: readonly Condition[],
   before: readonly Condition[],

@@ -1,6 +1,6 @@
 /**
- * Handles ZkBackups, each of which is one request to the archiver. They are handled independently
- * of the plan's steps.
+ * Handles ZkBackup objects. Each one asks the archiver for one backup. They are handled
+ * independently of the steps that the operator plans for the cluster.
  */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
@@ -24,7 +24,7 @@ function isOpen({ meta, status }: ZkBackup): boolean {
 }
 
 /**
- * Passes open ZkBackups on to the archiver. Returns whether the archiver is working on something
+ * Passes unfinished ZkBackups to the archiver. Returns whether the archiver is working on something
  * that a user is waiting for.
  */
 export async function serveRequests(ports: ActPorts, observed: Observed): Promise<boolean> {

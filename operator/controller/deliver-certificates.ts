@@ -16,7 +16,11 @@ import type { Observed } from '../ports/observed.ts'
  */
 const REPEAT_MS = 5000
 
-/** Annotates the pods that still lack the new certificates. A failure only delays the delivery. */
+/**
+ * Annotates the pods of the members and of the archiver while some members still lack the new
+ * certificates. Errors from the API server are ignored, because a pod without the annotation just
+ * gets the certificates later.
+ */
 export async function deliverCertificates(kube: KubeApi, observed: Observed): Promise<void> {
   const {
     cluster: { meta, spec },

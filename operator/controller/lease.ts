@@ -37,7 +37,10 @@ export class Lease {
    * may consider our lease expired.
    */
   #end: Alarm | undefined
-  /** The resource version of the holder's last renewal, and when we first saw it. */
+  /**
+   * The resource version that the Lease got when its holder last renewed it, and the time at which
+   * we first saw that version.
+   */
   #seen: { readonly renewal: string; readonly sinceMs: number } | undefined
   #isStopped = false
   /** The holder that we last logged, so that each holder is logged only once. */

@@ -1,6 +1,6 @@
 /**
- * Cleans up what remains when a ZkCluster doesn't exist: pools of observers, and pods without an
- * owner.
+ * Cleans up the observer pools and the ownerless pods that belong to a ZkCluster that doesn't
+ * exist.
  */
 import { KINDS } from '../api/kinds.ts'
 import { controllerUid, numberAt } from '../api/read.ts'
@@ -12,9 +12,10 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import { writePoolStatus } from './write-status.ts'
 
 /**
- * Stops the observers of a ZkCluster that doesn't exist, because they can't serve clients without
- * an ensemble. They start again when a ZkCluster with that name is created. If the voters are still
- * running (after --cascade=orphan), the observers keep running too, and the result is false.
+ * Stops the observers whose ZkCluster doesn't exist, because they can't serve clients without an
+ * ensemble. They start again when a ZkCluster with that name is created. If the voters are still
+ * running (after --cascade=orphan), the observers keep running too, and this function returns
+ * false.
  */
 export async function stopOrphans(
   kube: KubeApi,

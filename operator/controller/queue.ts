@@ -1,8 +1,11 @@
 /**
- * A work queue of cluster names. Each name is queued at most once, and failed names back off. Only
- * one worker handles a name at a time; a name added meanwhile is queued again afterwards. While
- * clusters with work to do are waiting, settled clusters get at most every second reconciliation,
- * so that they do not hold up that work.
+ * A work queue of the clusters to reconcile, identified by name. Each name is queued at most once,
+ * and only one worker handles it at a time. If a name is added while a worker is handling it, the
+ * name is queued again afterwards. A failed reconciliation is retried with a back-off.
+ *
+ * A cluster is "settled" if its last reconciliation left nothing to do. While other clusters are
+ * waiting, settled clusters get at most half of the reconciliations, so that they don't delay real
+ * work.
  */
 
 import { backoffMs } from '../../lib/base/backoff.ts'
@@ -15,11 +18,11 @@ interface QueueOptions {
   /** The first wait after a failure; it doubles up to `backOffMaxMs`. */
   readonly backOffMs: number
   readonly backOffMaxMs: number
-  /** Reconciliations per second, over all names. */
+  /** The maximum number of reconciliations per second, for all clusters together. */
   readonly ratePerSecond: number
   /**
-   * The maximum number of concurrent reconciliations. If the API server is slow, more of them would
-   * only slow each other down and act on older data.
+   * The maximum number of concurrent reconciliations. If the API server is slow, additional
+   * reconciliations would only slow each other down, and each would act on older data.
    */
   readonly workersMax: number
   readonly work: (name: string) => Promise<Result>
@@ -27,24 +30,33 @@ interface QueueOptions {
 
 export interface Result {
   /**
-   * When to reconcile again if no event comes. If undefined, the name waits for an event. After a
-   * failure, the back-off applies instead.
+   * The delay until the next reconciliation, unless an event comes first. If undefined, the cluster
+   * is reconciled only at its next event. After a failure, the back-off applies instead.
    */
   readonly againMs: number | undefined
   readonly failed: boolean
-  /** True if nothing is left to do. The name then has a lower priority until an event comes. */
+  /**
+   * True if the cluster needs no more work. The cluster then has a lower priority in the queue
+   * until its next event.
+   */
   readonly isSettled?: boolean
 }
 
 export class Queue {
   readonly #options: QueueOptions
-  /** Names that are due now, in order. */
+  /** The names of the clusters that are due for reconciliation now, in order. */
   readonly #due = new Set<string>()
-  /** The names that are due, but were settled at their last reconciliation. */
+  /**
+   * The clusters that are due for reconciliation now, although their last reconciliation left
+   * nothing to do.
+   */
   readonly #settled = new Set<string>()
   #isTurnOfSettled = false
   readonly #later = new Map<string, { readonly atMs: number; readonly alarm: Alarm }>()
-  /** The names that are being reconciled, each with a promise that resolves when its work ends. */
+  /**
+   * The names of the clusters that are being reconciled. Each has a promise that resolves when its
+   * reconciliation ends.
+   */
   readonly #busy = new Map<string, Promise<void>>()
   readonly #again = new Set<string>()
   readonly #failures = new Map<string, number>()
@@ -60,7 +72,7 @@ export class Queue {
     return this.#due.size + this.#settled.size
   }
 
-  /** Queues a name. It runs as soon as the rate allows. */
+  /** Queues the cluster with this name. It is reconciled as soon as the rate limit allows. */
   add(name: string): void {
     if (this.#isStopped) return
     if (this.#busy.has(name)) {
@@ -73,7 +85,7 @@ export class Queue {
     this.#schedule()
   }
 
-  /** Queues a name after a delay, unless it is already due earlier. */
+  /** Queues the cluster with this name after a delay, unless it is already due earlier. */
   addAfter(name: string, ms: number, isSettled: boolean = false): void {
     if (this.#isStopped || this.#due.has(name)) return
     const { clock, timers } = this.#options
@@ -95,7 +107,9 @@ export class Queue {
     while (this.#busy.size > 0) await Promise.all(this.#busy.values())
   }
 
-  /** Accepts no more names. Work in progress continues to its end. */
+  /**
+   * Stops the queue, so that no further reconciliations start. Those in progress run to their end.
+   */
   stop(): void {
     this.#isStopped = true
     this.#pump?.cancel()
@@ -154,8 +168,8 @@ export class Queue {
   }
 
   /**
-   * Returns the back-off, which doubles with every consecutive failure. Up to 50 % is added at
-   * random, so that the names don't all retry at once.
+   * Returns the delay before a retry, which doubles with every consecutive failure. Up to 50 % is
+   * added at random, so that the clusters aren't all retried at once.
    */
   #backOff(name: string): number {
     const { backOffMs: firstMs, backOffMaxMs: maxMs, random } = this.#options

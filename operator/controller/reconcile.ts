@@ -36,9 +36,9 @@ export interface Controller extends StatusWriter {
   readonly settings: OperatorSettings
   readonly log: Log
   /**
-   * When `refresh` last applied all objects of each cluster. After the operator has started, a
-   * cluster's entry begins with the time of the first call, so its first refresh comes REFRESH_MS
-   * later.
+   * For each cluster, the time when `refresh` last applied all its objects. The first call of
+   * `refresh` for a cluster only records the time. So after the operator starts, the first real
+   * refresh comes REFRESH_MS later.
    */
   readonly refreshed: Map<string, number>
   /** Called when a cluster no longer exists and no worker handles it. */
@@ -112,9 +112,9 @@ export async function reconcile(
   let hasNewLimits = false
   const isStatusWritten = await unlessConflict(async () => {
     const { meta } = observed.cluster
-    // Close client connections only after the status has recorded this round of rebalancing. The
-    // limit on the number of rounds relies on the count in the status, so rounds that aren't
-    // recorded could go on forever.
+    // Write the status before closing client connections to rebalance them. Rebalancing gets a
+    // limited number of attempts, and the status counts them. If connections were closed although
+    // the status couldn't be written, the attempts could repeat forever.
     if (!meta.isDeleting && (await writeAllStatuses(controller, observed, decided, status))) {
       hasNewLimits = status.room !== observed.cluster.status.room
       await shedClients(
@@ -167,16 +167,16 @@ interface Outcome {
   readonly decided: Plan
   readonly failure: StepFailure | undefined
   /**
-   * True if the last step failed. A refused step that was skipped doesn't count, so it causes no
-   * back-off.
+   * True if the last step failed. If Kubernetes refused a step and the operator skipped it, that
+   * doesn't count as a failure and causes no back-off.
    */
   readonly failed: boolean
 }
 
 /**
- * Plans a step and carries it out. If Kubernetes refuses the step, it is skipped where possible and
- * the next one is tried. Otherwise an invalid Service port, for example, would hold up the repair
- * of a voter that has lost its disk.
+ * Plans a step and carries it out. If Kubernetes refuses a step that may be skipped, the next step
+ * is tried instead. This keeps a small mistake from blocking important work. For example, an
+ * invalid Service port must not hold up the repair of a voter that has lost its disk.
  */
 async function decideAndAct(
   controller: Controller,
@@ -227,10 +227,10 @@ function isAtRest({ step }: Plan): boolean {
 }
 
 /**
- * The operator restarts a member only if the observation behind that decision is at most this old.
- * In the meantime, a node drain may have evicted another voter, and checking the uid of the pod to
- * restart wouldn't reveal that. The limit leaves room for an observation that spends up to nine
- * seconds waiting for unreachable members.
+ * The operator restarts a member only if its observation of the cluster is at most this old. An
+ * older one could miss that a node drain has evicted another voter. The restart itself wouldn't
+ * notice that, because it checks only the uid of the pod that it restarts. The limit can't be
+ * lower, because an observation may wait up to nine seconds for unreachable members.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
@@ -272,13 +272,13 @@ async function tryToAct(
 }
 
 /**
- * Periodically applies all objects again, to undo edits of fields that the operator owns. The
- * planner detects such edits only for the kinds in COUNTED_KINDS. Applying is harmless, because the
- * API server writes nothing if nothing has changed.
+ * Periodically applies all objects again. This undoes other people's edits of the fields that the
+ * operator owns. The planner notices such edits by itself only for the kinds in COUNTED_KINDS.
+ * Applying an unchanged object is harmless, because the API server then writes nothing.
  *
- * This also runs while the operator is waiting for a member, because an edited template may be the
- * reason why the member doesn't start. If Kubernetes now refuses an object that it once accepted,
- * the status reports that, and every reconciliation tries again.
+ * The refresh also runs while the operator is waiting for a member, because an edited pod template
+ * may be why the member doesn't start. Kubernetes may refuse an object that it once accepted. The
+ * status then reports the refusal, and every reconciliation tries again.
  */
 async function refresh(
   controller: Controller,

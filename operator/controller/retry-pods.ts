@@ -30,9 +30,9 @@ export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promi
 }
 
 /**
- * Whether Kubernetes may be refusing to create a pod of this StatefulSet. After a while it stops
- * reporting repeated refusals. So the result is also true if the StatefulSet had a refusal earlier
- * and still lacks a pod.
+ * Checks whether Kubernetes may be refusing to create a pod of this StatefulSet. Kubernetes stops
+ * reporting repeated refusals after a while. So the result is also true if the operator has retried
+ * after an earlier refusal, and a pod is still missing.
  */
 function mayBeRefused(observed: Observed, set: ObservedStatefulSet): boolean {
   if (refusedPod(observed, set) !== undefined) return true

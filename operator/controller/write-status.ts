@@ -28,16 +28,17 @@ export interface StatusWriter {
   readonly ports: { readonly kube: KubeApi }
   readonly clock: Clock
   /**
-   * When zxids, lags and connections were last written, by cluster. This is lost when the operator
-   * restarts, which only costs one extra write.
+   * For each cluster, the time at which the zxids, lags and connection counts in its status were
+   * last written. These times are lost when the operator restarts, which only costs one extra
+   * write.
    */
   readonly figures: Map<string, number>
 }
 
 /**
- * Zxids, lags and connection counts change all the time. If nothing else has changed, the status is
- * written only this often. Those figures can therefore be out of date by this long, plus the time
- * between two reconciliations.
+ * The minimum interval between status writes that update only zxids, lags and connection counts,
+ * which change all the time. Those figures can therefore be out of date by this interval plus the
+ * time between two reconciliations.
  */
 const FIGURES_MS = 60_000
 
@@ -66,8 +67,8 @@ export async function writeStatuses(
   for (const { pool } of decided.desired.pools) {
     await writePoolStatus(kube, pool.resource, poolStatus(observed, decided, pool), hasChanged)
   }
-  // Write the cluster's status last, so that it doesn't report success if a pool's status is
-  // refused.
+  // Write the cluster's status last, so that it doesn't report success if the API server refuses to
+  // write a pool's status.
   if (hasChanged(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
     const events = [
@@ -137,8 +138,9 @@ interface StatusOwner<Status> {
 }
 
 /**
- * Writes `fields` and a condition for each finding, unless the object has them already. Rejects
- * with a conflict if the object has changed since it was read.
+ * Writes a status that consists of `fields` and one condition for each entry of `findings`. Does
+ * nothing if the object already has that status. Rejects with a conflict if the object has changed
+ * since it was read.
  */
 export async function writeStatus<Status extends WithConditions>(
   kube: KubeApi,
@@ -155,8 +157,9 @@ export async function writeStatus<Status extends WithConditions>(
 }
 
 /**
- * Writes the status of a kind whose only condition is Ready. Returns false if the object has
- * changed since it was read.
+ * Writes the status of a resource whose only condition is Ready. Returns false if the write fails,
+ * for example because the object has changed since it was read. An object that no longer exists
+ * counts as written.
  */
 export async function writeReadyStatus<Status extends WithConditions>(
   kube: KubeApi,
@@ -186,10 +189,10 @@ async function announce(
 
 /**
  * Builds a status update that applies only to the ZkCluster that was observed. A user may have
- * recreated the ZkCluster since. If the new ZkCluster got `initialized: true` from its predecessor,
- * its members wouldn't be allowed to start with empty disks, so none would ever start. The update
- * identifies the ZkCluster by its resource version, because the API server ignores a uid in a
- * status update.
+ * deleted and recreated the ZkCluster in the meantime. The new one must not get the old one's
+ * `initialized: true`, because that forbids starting with empty disks, so no member would ever
+ * start. The update identifies the ZkCluster by its resource version, because the API server
+ * ignores a uid in a status update.
  */
 function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
   const { name, namespace, resourceVersion } = meta

@@ -12,8 +12,9 @@ function termOf(selector: Labels): Json {
 }
 
 /**
- * Builds the affinity of a pod. If `separateNodes` only prefers separate nodes, a pod anti-affinity
- * from the user replaces ours. If it requires them, our rule is always added to the user's.
+ * Builds the affinity of a pod. If `separateNodes` is `Preferred`, a pod anti-affinity from the
+ * user replaces the operator's. If it is `Required`, the operator's rule is always added to the
+ * user's rules.
  */
 export function affinityOf(
   { separateNodes, affinity }: Placement,
@@ -31,7 +32,7 @@ export function affinityOf(
   return { ...affinity, podAntiAffinity: { ...own, [REQUIRED]: terms } }
 }
 
-/** The value of `separateNodes` that a pod's affinity expresses. */
+/** Returns the value of `separateNodes` that corresponds to a pod's affinity. */
 export function separationIn(affinity: unknown, selector: Labels): Placement['separateNodes'] {
   const isOurs = (term: unknown): boolean => canonical(term) === canonical(termOf(selector))
   const rules = objectAt(affinity, 'podAntiAffinity')

@@ -12,8 +12,8 @@ export const LOGINS_VOLUME = 'zkcluster-logins'
 const MOUNT = '/etc/zkcluster/logins'
 
 /**
- * The keys of the Secret. One holds the members' JAAS file, and the other the archiver's, which
- * needs no logins of clients.
+ * The keys of the logins Secret. Each key holds a JAAS file: one for the members, and one for the
+ * archiver, which doesn't need the clients' logins.
  */
 export const LoginsKey = { members: 'jaas.conf', archiver: 'archiver-jaas.conf' } as const
 
@@ -40,9 +40,9 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
     'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
     letAnySaslUserDoX: anySaslUser(spec),
     enforceQuota: spec.config['enforceQuota'] ?? 'true',
-    // Require a login with these keys and not with sessionRequireClientSASLAuth, which would lock
-    // out the operator's super user. The scheme `digest` isn't listed, because it would accept any
-    // name with any password.
+    // Require a login with the `enforce.auth.*` keys. The alternative,
+    // sessionRequireClientSASLAuth, would lock out the operator's super user. The scheme `digest`
+    // isn't listed, because it would accept any name with any password.
     ...(spec.auth?.required === true && {
       'enforce.auth.enabled': 'true',
       'enforce.auth.schemes': 'sasl,super',
@@ -55,9 +55,10 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
 }
 
 /**
- * The zoo.cfg keys for passwords, which the archiver needs too. They turn off FIPS mode. As a side
- * effect, members would start to check the host names in each other's certificates, and the
- * certificates may lack those names. So if `keepsTls` is true, that check is turned off explicitly.
+ * Returns the zoo.cfg keys for password logins. The archiver needs these keys too. They turn off
+ * FIPS mode, which has the side effect that members check the host names in each other's
+ * certificates. The certificates may lack those names, so if `keepsTls` is true, the check is
+ * turned off explicitly.
  */
 export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   return {
@@ -71,12 +72,15 @@ export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   }
 }
 
-/** The system properties that zoo.cfg can't set, each preceded by a space. */
+/**
+ * Returns the `-D` flags for system properties that can't be set in zoo.cfg. Each flag is preceded
+ * by a space.
+ */
 export function authFlags(facts: Facts): string {
   return hasPasswords(facts) ? ` ${LOGINS_FLAG}` : ''
 }
 
-/** Mounts this key of the logins Secret as the pod's JAAS file. */
+/** Returns a mount that makes the entry `key` of the logins Secret the pod's JAAS file. */
 export function loginsMount(
   { cluster }: DesiredInput,
   key: string,
@@ -118,6 +122,8 @@ export function memberSections(user: string, password: string): string {
   )
 }
 
-/** A stand-in for the Secret's JAAS file, which is used when a zoo.cfg is checked. */
+/**
+ * A sample JAAS file. When a zoo.cfg is validated, it stands in for the real file in the Secret.
+ */
 export const SAMPLE_JAAS: string =
   jaasSection('Server', [['user_a', 'a']]) + memberSections('a', 'a')

@@ -30,8 +30,9 @@ import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
 /**
- * The key, in the operator's Secret, of the token with which the operator asks the archiver for a
- * copy of the data. The token isn't the operator's password.
+ * The key in the operator's Secret that holds the archiver's token. The operator sends this token
+ * when it asks the archiver for a full copy of the tree. The token is separate from the password
+ * with which the operator logs in to members.
  */
 export const TOKEN_KEY = 'server-jvmflags'
 
@@ -54,12 +55,18 @@ const ARCHIVE = '/archive'
 const KEYS = '/etc/zkcluster/s3-keys'
 const AUTHORITY = '/etc/zkcluster/s3-ca'
 
-/** Escapes a text, because Kubernetes would expand `$(NAME)` in arguments and variables. */
+/**
+ * Escapes each `$`, because Kubernetes would expand `$(NAME)` in arguments and environment
+ * variables.
+ */
 function literal(text: string): string {
   return text.replaceAll('$', '$$$$')
 }
 
-/** What a pod needs to reach an archive (stores.md). */
+/**
+ * Returns the location, environment variables and mounts that a pod needs to reach an archive
+ * (stores.md).
+ */
 function accessTo(place: BackupDestination): Access {
   const { url = '', claimName, path, secretName, caSecretName } = place
   if (claimName !== undefined) {
@@ -113,9 +120,9 @@ function accessTo(place: BackupDestination): Access {
 
 /**
  * The environment variable that tells the archiver which cluster owns the archive. The value omits
- * the ZkCluster's uid, so that a ZkCluster that is recreated from the same manifest still owns its
- * archive, even after the whole Kubernetes cluster was rebuilt. We use a variable because an older
- * image would reject an unknown command-line option.
+ * the ZkCluster's uid. So a ZkCluster that is recreated from the same manifest still owns its
+ * archive, even in a rebuilt Kubernetes cluster. We use a variable because an older image would
+ * reject an unknown command-line option.
  */
 function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
   return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
@@ -167,8 +174,8 @@ function account(input: DesiredInput, { serviceAccountAnnotations }: BackupDesti
 }
 
 /**
- * Short tolerations that move the archiver off a failed node. Kubernetes would wait 300 s, and
- * nothing is archived meanwhile.
+ * These short tolerations make Kubernetes move the archiver off a failed node quickly. By default
+ * it would wait 300 s, during which nothing would be archived.
  */
 const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint => ({
   key: `node.kubernetes.io/${taint}`,
@@ -178,8 +185,8 @@ const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint =
 }))
 
 /**
- * The archiver's zoo.cfg. The archiver connects to the leader like a member, so it must follow each
- * stage of a change of TLS or SASL between members.
+ * Returns the archiver's zoo.cfg. The archiver connects to the leader like a member. So when TLS or
+ * SASL between members changes in stages, this file must change with each stage too.
  */
 function archiverCfg(
   { cluster: { spec }, facts: { auth = 'clients' } }: DesiredInput,
@@ -254,8 +261,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
   const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
-  // The super user may use the plaintext port even when clients must use TLS. In that case only the
-  // headless Service exposes the port, so connect through that Service.
+  // If clients must use TLS, the super user may still use the plaintext port. But only the headless
+  // Service then exposes that port, so connect through that Service.
   const service = clientPorts(spec).includes('client') ? names.client : names.headless
   const container = {
     name: 'archiver',
@@ -289,8 +296,9 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     },
   }
   const selector = backupSelector(meta.name, 'archiver')
-  // With TLS, the leader checks the archiver's certificate against its DNS name. The headless
-  // Service provides such a name, but only for pods that have the cluster's label.
+  // With TLS, the leader checks the archiver's certificate against the archiver's DNS name. That
+  // name comes from the headless Service, which selects pods by the cluster's label. So the
+  // archiver's pod needs that label too.
   const [named, asMember]: readonly [Part, Labels] =
     tls === undefined
       ? [{}, {}]
@@ -330,7 +338,7 @@ export function isFixed({ at, before, timeline, snapshot }: Restore): boolean {
 
 export interface DesiredRestore {
   readonly account: Manifest
-  /** The Job that writes the first voter's data claim. */
+  /** The Job that writes the restored data to the first voter's data PVC. */
   readonly job: Manifest
 }
 
@@ -343,7 +351,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   const { location, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
   // If a cluster restores the newest data from its own backup destination, allow the archive to be
-  // empty. It always is when the cluster is created for the first time.
+  // empty. The archive is always empty when the cluster is created for the first time.
   const mayBeEmpty = !isFixed(restore) && restore.source === undefined
   const args = [
     'restore',

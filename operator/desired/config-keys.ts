@@ -10,7 +10,10 @@ import { hasPasswords, SAMPLE_JAAS } from './auth.ts'
 import { JAAS_PATH, jaasText } from './kerberos.ts'
 import type { DesiredInput } from './settings.ts'
 
-/** Explains each key that members don't read, and suggests the most similar key that they do. */
+/**
+ * Returns a message for each key in `config` that members ignore. Where possible, the message
+ * suggests a similar key that members do read.
+ */
 export function unreadKeys(config: Readonly<Record<string, string>>): readonly string[] {
   const unread = new UnreadKeys()
   return Object.keys(config)
@@ -37,16 +40,18 @@ function effectOf(zooCfg: string): string {
 }
 
 /**
- * Whether two versions of zoo.cfg agree in the keys that the operator sets: ports, TLS, and
- * everything else that the pod annotations describe.
+ * Checks whether two versions of zoo.cfg have the same values for the keys that the operator sets.
+ * These keys cover the ports, TLS, and all other settings that are recorded in the pods'
+ * annotations.
  */
 export function isSameFrame(a: string, b: string): boolean {
   return linesOf(a, isOfOperator) === linesOf(b, isOfOperator)
 }
 
 /**
- * The keys that the operator sets. They include the keys that start with `client.`, which the
- * operator sets for TLS but which users may also put into `spec.config`.
+ * The keys that the operator sets. An entry that ends with a dot is a prefix. `client.` is listed
+ * separately: the operator sets some `client.` keys for TLS, but users may also put `client.` keys
+ * into `spec.config`.
  */
 const OF_OPERATOR: readonly string[] = [...REFUSED_CONFIG_KEYS, 'client.']
 
@@ -65,9 +70,9 @@ function isForJava(variable: unknown): boolean {
 }
 
 /**
- * Returns why members would refuse to start with this zoo.cfg, or undefined if they would start.
- * The result is also undefined if we can't tell, because a custom image may accept more keys, or
- * JVM flags in the environment may add to the configuration.
+ * Returns why members would refuse to start with this zoo.cfg, or undefined if they would start. It
+ * also returns undefined if we can't tell. That is the case with a custom image, which may accept
+ * more keys, and with JVM flags in the environment, which may add to the configuration.
  */
 export function startupProblem(
   zooCfg: string,

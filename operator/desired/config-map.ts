@@ -1,4 +1,7 @@
-/** The ConfigMaps: an immutable one with zoo.cfg, and others that follow the cluster's state. */
+/**
+ * Builds the cluster's ConfigMaps. The one with zoo.cfg is immutable, and the others are updated as
+ * the cluster's state changes.
+ */
 import { textHash } from '../../lib/base/text-hash.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -12,10 +15,11 @@ import { connectPort } from './tls.ts'
 import { hotSettings, zooCfg } from './zoo-cfg.ts'
 
 /**
- * The ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so running
- * members never see a partial change. The current ConfigMap is kept if the only differences are
- * lines that members ignore. It is also kept if members would reject the new file, because the
- * first member to restart wouldn't come back.
+ * Returns the ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so
+ * running members never see a partial change. The current ConfigMap is kept in two cases:
+ * - The new zoo.cfg differs only in lines that members ignore.
+ * - Members would reject the new zoo.cfg, and none of the keys that the operator itself sets has
+ *   changed. With the new file, the first member to restart wouldn't come back.
  */
 export function configMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input
@@ -32,10 +36,10 @@ export function configMap(input: DesiredInput): Manifest {
 }
 
 /**
- * The ConfigMap that a member reads when it starts (node/io/process/pod.ts). It lists the
- * ensemble's members, and says whether a member may start with an empty disk. It also says which
- * disks are outdated, restored from a snapshot, or inherited from before this ZkCluster. Members
- * re-read its `settings` entry while they run.
+ * Returns the ConfigMap that a member reads when it starts (node/io/process/pod.ts). The ConfigMap
+ * lists the ensemble's members, and says whether a member may start with an empty disk. It also
+ * says which disks must be erased, which were restored from a snapshot, and which existed before
+ * this ZkCluster. Its entry `settings` holds the settings that members reload while they run.
  */
 export function ensembleMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input

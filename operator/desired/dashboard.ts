@@ -1,4 +1,7 @@
-/** The dashboard of the members: their configuration, the Secret with its password, its Service. */
+/**
+ * Builds what the members need to serve the dashboard: the zoo.cfg keys, the volume for the Secret
+ * with the password, and the Service.
+ */
 import { defined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'

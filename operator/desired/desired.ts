@@ -1,4 +1,7 @@
-/** All objects that should exist, computed from the spec and a few facts. */
+/**
+ * Computes all objects that should exist, from the spec and a little of the cluster's current state
+ * (`Facts`).
+ */
 
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest, ObjectKey } from '../api/manifest.ts'
@@ -34,14 +37,14 @@ export interface Desired {
   /** The objects that members need in order to start, in the order in which they are applied. */
   readonly foundation: readonly Manifest[]
   /**
-   * Disruption budget, network policy and the dashboard's Service. They exist before the first
-   * member starts, but running members do not need them.
+   * The PodDisruptionBudget, the NetworkPolicy and the dashboard's Service. These objects are
+   * created before the first member starts, but running members don't need them.
    */
   readonly extras: readonly Manifest[]
-  /** Objects that are created only once the ensemble exists. */
+  /** Objects that are created only after the ensemble has been created. */
   readonly later: readonly Manifest[]
   readonly extraServices: readonly Manifest[]
-  /** The archiver's objects, which also wait until the ensemble exists. */
+  /** The archiver's objects. They aren't created until the ensemble exists. */
   readonly archiver: readonly Manifest[]
   readonly restore: DesiredRestore | undefined
   /** Optional objects that the spec doesn't ask for. They may still exist from an earlier spec. */
@@ -71,8 +74,8 @@ export function desire(input: DesiredInput): Desired {
     input,
     foundation: [...ownAccount(input), headlessService(input), config, ensembleMap(input)],
     extras: extras.flatMap(({ object }) => object ?? []),
-    // Clients get access only once the ensemble exists. Until then, the operator may discard it and
-    // start again.
+    // Clients get access only after the ensemble has been created. Until then, the operator may
+    // discard the ensemble and start again.
     later: [
       clientService(input),
       adoptedServices(input),
@@ -109,8 +112,8 @@ function ownAccount(input: DesiredInput): readonly Manifest[] {
 }
 
 /**
- * Caches the last result, because several rules of a plan ask for the same StatefulSet and hashing
- * it takes time.
+ * Wraps `make` so that its last result is cached. Several rules ask for the same StatefulSet while
+ * a plan is made, and hashing a StatefulSet takes time.
  */
 function withLast(
   make: (replicas: number, sizes: ReadonlyMap<string, string>) => Manifest,
@@ -125,8 +128,8 @@ function withLast(
 }
 
 /**
- * Builds the ZkObservers for the shorthand `spec.observers`. If that omits `replicas`, an
- * autoscaler owns the field.
+ * Builds the ZkObservers for the shorthand `spec.observers`. If `spec.observers` omits `replicas`,
+ * the operator leaves that field to an autoscaler.
  */
 function shortFormPool(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster

@@ -8,10 +8,12 @@ import type { DesiredInput, Pool } from './settings.ts'
 import { presentVoters } from './zoo-cfg.ts'
 
 /**
- * The voters' budget. A drain may evict one voter at a time. A single voter gets no budget, since
- * it would block every drain. While an ensemble shrinks to one voter, the budget stays until only
- * that voter is left. If the quorum is lost, no voter is ready, and IfHealthyBudget keeps a drain
- * from evicting the remaining ones.
+ * Builds the voters' PodDisruptionBudget, which lets a drain evict one voter at a time. An ensemble
+ * with a single voter gets no budget, because a budget would block every drain. While an ensemble
+ * shrinks to one voter, the budget stays until the other voters are gone.
+ *
+ * If the quorum is lost, no voter is ready. The policy `IfHealthyBudget` keeps a drain from
+ * evicting those unready voters.
  */
 export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
@@ -26,7 +28,10 @@ export function voterBudget(input: DesiredInput): Manifest | undefined {
   })
 }
 
-/** How many observers may be down at a time. At least one, or no restart could ever happen. */
+/**
+ * Returns how many observers may be down at a time. The result is at least one, because otherwise
+ * no observer could ever be restarted.
+ */
 export function allowedAway(maxUnavailable: string, observers: number): number {
   const count = maxUnavailable.endsWith('%')
     ? Math.floor((Number(maxUnavailable.slice(0, -1)) / 100) * observers)
@@ -37,10 +42,10 @@ export function allowedAway(maxUnavailable: string, observers: number): number {
 export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
-    // Give the budget a number and not a percentage, because Kubernetes rounds percentages up,
-    // whereas the operator rounds down for its own restarts. Raise the number by the observers that
-    // are waiting for room, because they would otherwise use up the budget and block every drain
-    // and rollout.
+    // Use a number instead of a percentage, because Kubernetes rounds percentages up, whereas the
+    // operator rounds down for its own restarts. Raise the number by the observers that can't start
+    // for lack of nodes or quota. Otherwise those observers would use up the budget, and block
+    // every drain and rollout.
     maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
     // Unhealthy observers may always be evicted, because they hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',

@@ -35,8 +35,8 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const given = spec.pod.env ?? []
   const merged = given.filter(needsMerging)
   // `envFrom` may set Java flags that the operator can't see. Those flags must still apply, but
-  // must not override the operator's. So the operator's flags go into the variable that members
-  // read last.
+  // must not override the operator's flags. So the operator puts its flags into LAST_FLAGS, the
+  // variable that members read last.
   const hasUnseen = spec.pod.envFrom !== undefined && !given.some(({ name }) => name === LAST_FLAGS)
   const variable = hasUnseen ? LAST_FLAGS : FLAGS[0]
   const hasServerFlags = merged.some(({ name }) => name === variable)
@@ -64,10 +64,10 @@ function ownFlags(cluster: string): Part {
 }
 
 /**
- * Whether the operator must merge its own flags into a variable that the user has set. That is
- * needed if the user's variable would replace the operator's flags, or might set a different super
- * user digest. JVMFLAGS with a literal value and no digest is left alone, because merging would
- * change the pod template and restart the members.
+ * Checks whether the operator must merge its own Java flags into a variable that the user has set.
+ * SERVER_JVMFLAGS always needs merging, because the operator sets that variable too. JVMFLAGS needs
+ * it only if the value might set a different super user digest. A literal value without a digest is
+ * left alone, because a needless merge would change the pod template and restart the members.
  */
 function needsMerging({ name, value }: Part): boolean {
   if (name === FLAGS[0]) return true
@@ -75,8 +75,9 @@ function needsMerging({ name, value }: Part): boolean {
 }
 
 /**
- * Adds the operator's flags to a variable. Kubernetes expands `$(NAME)` to the value of an earlier
- * variable.
+ * Appends the operator's flags to one of the user's variables. The user's value moves to a helper
+ * variable, and the original variable refers to it. That works because Kubernetes expands `$(NAME)`
+ * to the value of an earlier variable.
  */
 function withOwnFlags(entry: Part, more: string): readonly Part[] {
   const name = String(entry['name'])

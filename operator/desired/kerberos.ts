@@ -1,7 +1,8 @@
 /**
- * The Kerberos part of pods and of their configuration. krb5.conf and the JAAS file are stored in
- * the pod's annotations. Turning Kerberos off takes several rounds of restarts, and this way the
- * template still has both files after the user has removed them from the spec.
+ * The Kerberos part of the pods and their configuration. krb5.conf and the JAAS file are stored in
+ * the pod's annotations. This keeps both files in the pod template after the user has removed
+ * Kerberos from the spec. They are still needed then, because turning Kerberos off takes several
+ * rolling restarts.
  */
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import type { Labels, Part } from '../api/manifest.ts'
@@ -42,7 +43,10 @@ export function kerberosConfig(setup: KerberosSetup | undefined): Readonly<Recor
   }
 }
 
-/** The system properties that zoo.cfg can't set, each preceded by a space. */
+/**
+ * Returns the `-D` flags for system properties that can't be set in zoo.cfg. Each flag is preceded
+ * by a space.
+ */
 export function kerberosFlags(setup: KerberosSetup | undefined): string {
   return setup === undefined ? '' : ` -Djava.security.auth.login.config=${JAAS_PATH}`
 }

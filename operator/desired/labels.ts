@@ -1,6 +1,6 @@
 /**
  * Labels and annotations. Their names must stay the same across versions, because the selector of a
- * StatefulSet cannot change, and claims keep the labels that they were created with.
+ * StatefulSet cannot change, and PVCs keep the labels that they were created with.
  */
 import type { Labels } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
@@ -10,7 +10,10 @@ export const Label = {
   cluster: 'zkcluster.dev/cluster',
   role: 'zkcluster.dev/role',
   pool: 'zkcluster.dev/pool',
-  /** Client pods with this label pass the NetworkPolicy. Users put it on their own pods. */
+  /**
+   * The NetworkPolicy admits traffic from pods with this label. Users put the label on their own
+   * client pods.
+   */
   client: 'zkcluster.dev/client',
   /** Marks the pods that receive clients from the cluster's Service. */
   serves: 'zkcluster.dev/serves',
@@ -27,35 +30,44 @@ export const Label = {
 export const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
 export const Annotation = {
-  /** Marks a claim that holds data of the ensemble. The value is the uid of the ZkCluster. */
+  /** Marks a PVC that holds data of the ensemble. The value is the uid of the ZkCluster. */
   initialized: 'zkcluster.dev/initialized',
-  /** On a claim: the id of the member whose data it holds. */
+  /** On a PVC: the id of the member whose data it holds. */
   id: 'zkcluster.dev/id',
-  /** On a claim: version of the configuration that removed its member. */
+  /** On a PVC: the version of the configuration that removed the PVC's member from the ensemble. */
   leftAt: 'zkcluster.dev/left-at',
-  /** On a claim that was restored from a snapshot: uid of the ZkCluster that asked for it. */
+  /**
+   * On a PVC that was restored from a snapshot: the uid of the ZkCluster that requested the
+   * restore.
+   */
   restored: 'zkcluster.dev/restored',
-  /** On a claim into which a backup is restored: the hash of `spec.restore`. */
+  /** On a PVC into which a backup is restored: the hash of `spec.restore`. */
   restoredFrom: 'zkcluster.dev/restored-from',
-  /** On a claim: the size that the operator last requested, and when. */
+  /** On a PVC: the size that the operator last requested, and the time of that request. */
   askedFor: 'zkcluster.dev/asked-for',
   /**
-   * On a claim: records that its pod was restarted so that the file system could grow. The value
-   * has the requested size and the uid of that pod.
+   * On a PVC: shows that the operator restarted the PVC's pod so that the file system could grow.
+   * The value contains the requested size and the uid of that pod.
    */
   restartedFor: 'zkcluster.dev/restarted-for',
   /**
-   * Marks a claim whose voter is being moved to new claims. The value lists the target
-   * StorageClasses, and the move continues as long as the spec names one of them.
+   * Marks a PVC that is to be replaced by one of another StorageClass. The value lists the target
+   * classes. The replacement continues as long as the spec names one of those classes.
    */
   movesTo: 'zkcluster.dev/moves-to',
-  /** On a claim: the keys of its annotations that come from `storage.annotations`. */
+  /** On a PVC: the keys of the annotations that were copied to it from `storage.annotations`. */
   givenKeys: 'zkcluster.dev/given-annotations',
-  /** On a claim, Secret or ConfigMap: the keys of its labels that come from `spec.labels`. */
+  /**
+   * On a PVC, Secret or ConfigMap: the keys of the labels that were copied to it from
+   * `spec.labels`.
+   */
   givenLabels: 'zkcluster.dev/given-labels',
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
-  /** On kinds with a generation: the generation after the operator last applied the object. */
+  /**
+   * On the kinds in `COUNTED_KINDS`: the value that `metadata.generation` had after the operator
+   * last applied the object.
+   */
   generation: 'zkcluster.dev/generation',
   /**
    * A timestamp that the operator changes to prompt Kubernetes to act. On a StatefulSet, it causes
@@ -83,30 +95,39 @@ export const Annotation = {
   /** On a pod with Kerberos: its JAAS file. */
   jaas: 'zkcluster.dev/jaas-conf',
   /**
-   * On a pod: how far it has got in the switch to Kerberos between members, and the members'
-   * principal.
+   * On a pod: its stage in the switch to Kerberos between members. The value also contains the
+   * members' principal.
    */
   memberKerberos: 'zkcluster.dev/member-kerberos',
-  /** On a pod with `spec.auth`, its stage of switching to passwords. */
+  /**
+   * On a pod of a cluster with `spec.auth`: the pod's stage in the switch to passwords
+   * (`AUTH_STAGES`).
+   */
   auth: 'zkcluster.dev/auth',
   /** On the logins Secret: a hash of the last `spec.auth` whose passwords and ACLs took effect. */
   authApplied: 'zkcluster.dev/auth-applied',
   /** On the logins Secret: why the current `spec.auth` can't be applied. */
   authProblem: 'zkcluster.dev/auth-trouble',
-  /** On the logins Secret: `true` if the operator may have restricted the ACL of the root znode. */
+  /**
+   * On the Secret with the passwords of `spec.auth`: `true` if the operator may have restricted the
+   * ACL of the root znode.
+   */
   rootClosed: 'zkcluster.dev/root-closed',
-  /** On the Secret of a ZkUser or of a CA: the `rotatedAt` for which its content was generated. */
+  /**
+   * On the Secret of a ZkUser or of a CA: the value that `rotatedAt` had in the spec when the
+   * Secret's content was generated.
+   */
   rotatedAt: 'zkcluster.dev/rotated-at',
   /** On the Secrets of managed TLS: the DNS domain of the members that they were made for. */
   domain: 'zkcluster.dev/member-domain',
   /** On the members' Secret of managed TLS: when the operator last changed its content. */
   changedAt: 'zkcluster.dev/changed-at',
   /**
-   * On an observer's pod, the local volumes that don't prevent the cluster autoscaler from removing
-   * its node.
+   * On an observer's pod: the local volumes that may be discarded. The cluster autoscaler may then
+   * remove the pod's node despite these volumes.
    */
   disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
-  /** On a StatefulSet of observers: id of its first member. */
+  /** On a StatefulSet of observers: the server id of its first member. */
   firstId: 'zkcluster.dev/first-id',
   /**
    * On a ZkCluster: requests a restart. It is the annotation that `kubectl rollout restart` writes
@@ -115,7 +136,10 @@ export const Annotation = {
   restartedAt: 'kubectl.kubernetes.io/restartedAt',
 } as const
 
-/** Kinds whose `metadata.generation` shows edits of the spec by other clients. */
+/**
+ * The kinds for which the operator uses `metadata.generation` to detect that someone else has
+ * edited the spec.
+ */
 export const COUNTED_KINDS: readonly string[] = [
   'StatefulSet',
   'PodDisruptionBudget',
@@ -158,10 +182,10 @@ export function commonLabels(cluster: string): Labels {
 }
 
 /**
- * Returns the labels of `spec.labels`, without the keys that the operator uses itself. Those keys
- * are dropped even for objects on which the operator doesn't set them, because their absence can
- * matter. For example, `guardPods` protects the CA's Secret only because that Secret lacks the
- * cluster's label, and Argo CD would prune claims that had an instance label.
+ * Returns the labels of `spec.labels`, without the keys that the operator uses itself. Some objects
+ * must not have those keys, so they are dropped everywhere. For example, `guardPods` keeps pods
+ * from mounting the CA's Secret, but only while that Secret lacks the cluster's label. And Argo CD
+ * would prune PVCs that had the label `app.kubernetes.io/instance`.
  */
 export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Labels {
   const own = commonLabels('')
@@ -170,7 +194,10 @@ export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Lab
   return Object.fromEntries(Object.entries(labels).filter(([key]) => isFree(key)))
 }
 
-/** The annotation that lists these labels, so that the operator can remove them later. */
+/**
+ * Returns an annotation that lists the keys of `labels`, so that the operator can remove those
+ * labels later.
+ */
 export function givenLabelsRecord(labels: Labels): Labels {
   const keys = Object.keys(labels).sort()
   return keys.length === 0 ? {} : { [Annotation.givenLabels]: keys.join(',') }
@@ -180,8 +207,9 @@ export function givenLabelsRecord(labels: Labels): Labels {
 export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
 
 /**
- * Selects all members, except observers of dedicated pools. The label of the cluster isn't enough,
- * because the archiver has it too when members use TLS.
+ * Returns a selector for the members that serve the cluster's clients, which excludes observer
+ * pools with `spec.dedicated`. The cluster's label alone would also select the archiver's pod,
+ * which has that label when members use TLS.
  */
 export function servingSelector(cluster: string): Labels {
   return { ...clusterSelector(cluster), ...SERVES_ALL }

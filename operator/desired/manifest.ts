@@ -56,7 +56,7 @@ export function manifest(
   return sealed(draft)
 }
 
-/** Returns the object with its hash in an annotation. */
+/** Returns a copy of the object with an annotation that holds the hash of its content. */
 export function sealed(draft: Manifest): Manifest {
   const { [Annotation.applied]: _old, ...annotations } = draft.metadata.annotations ?? {}
   const plain = { ...draft, metadata: { ...draft.metadata, annotations } }

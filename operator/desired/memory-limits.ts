@@ -1,4 +1,4 @@
-/** Finds memory limits that are typing mistakes: 512m is half a byte, where 512M was meant. */
+/** Detects typos in memory limits, such as `512m`, which means half a byte, instead of `512M`. */
 import type { Manifest } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 
@@ -20,9 +20,9 @@ interface SetSpec {
 }
 
 /**
- * Returns why the pods of this StatefulSet couldn't start, or undefined if their memory limits are
- * large enough. The operator has to check this, because Kubernetes accepts any limit, and the first
- * member to restart with it would stay down.
+ * Returns a message if a memory limit in this StatefulSet is too small for its container to start.
+ * The operator has to check this, because Kubernetes accepts any limit. The first member that
+ * restarted with such a limit would stay down.
  */
 export function littleMemory(set: Manifest): string | undefined {
   const { initContainers = [], containers = [] } = (set['spec'] as SetSpec).template.spec

@@ -11,9 +11,10 @@ import type { DesiredInput } from './settings.ts'
 export const FIELD_MANAGER = 'zkcluster-operator'
 
 /**
- * The name of a second field manager for server-side apply. When the operator stops setting a
- * pool's `replicas`, this manager takes that field over, so that its value stays until another
- * client writes it.
+ * The name of a second field manager for server-side apply. Before the operator stops setting
+ * `replicas` for a pool of observers, it applies the current value under this name. Without an
+ * owner, Kubernetes would reset the field to its default. This way, the field keeps its value until
+ * another client writes it.
  */
 export const KEEPING_MANAGER = 'zkcluster-operator-kept'
 
@@ -37,7 +38,10 @@ export const names: {
   readonly dashboard: (cluster: string) => string
   /** The Service of one member, for clients outside Kubernetes. */
   readonly member: (pod: string) => string
-  /** The ServiceAccount of the archiver and of a restore. Cloud identities refer to this name. */
+  /**
+   * The ServiceAccount of the archiver and of the restore Job. Identities at cloud providers are
+   * bound to this name.
+   */
   readonly backup: (cluster: string) => string
   readonly archiver: (cluster: string) => string
   readonly restore: (cluster: string) => string
@@ -63,12 +67,15 @@ export const names: {
 
 export type ClaimVolume = 'data' | 'log'
 
-/** The name of a volume in pods. The names of its claims begin with it. */
+/**
+ * The name of a volume in a pod. It is also the prefix of the names of that volume's
+ * PersistentVolumeClaims.
+ */
 type VolumeName = ClaimVolume | 'data-log' | 'datalog'
 
 /**
- * The name of a volume. Claims can't be renamed, so an adopted cluster keeps the name that its
- * former chart used.
+ * Returns the name of a volume. PersistentVolumeClaims can't be renamed, so a cluster that adopts
+ * the claims of a Helm chart keeps using that chart's volume name.
  */
 export function volumeName(
   { adoptFrom }: Pick<ZkCluster['spec'], 'adoptFrom'>,
@@ -95,7 +102,7 @@ export function voterId({ firstId }: Pick<ZkCluster, 'firstId'>, ordinal: number
   return ordinal + (firstId ?? VOTER_ID_OFFSET)
 }
 
-/** The name of the pod that the voter with this id has, or would have. */
+/** Returns the pod name for the voter with this id. The pod need not exist. */
 export function voterName(cluster: ZkCluster, id: number): string {
   return podName(names.voters(cluster.meta.name), id - voterId(cluster, 0))
 }

@@ -57,7 +57,8 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
   const clientRule =
     clients === 'Any' ? { ports } : { from: [...own, labelled, ...clientsFrom], ports }
-  // Observers may synchronise with followers, on a port that the user chose.
+  // Observers may synchronise with a follower instead of the leader. They then use
+  // `observerMasterPort`, which the user sets in `spec.config`.
   const observerMaster = Number(spec.config['observerMasterPort'] ?? 0)
   const peers = [PORTS.quorum, PORTS.election, ...(observerMaster > 0 ? [observerMaster] : [])]
   const admitted = [members, archiver, operator, labelled, ...clientsFrom, ...adminFrom]

@@ -1,7 +1,7 @@
 /**
- * Checks pods for an operator that runs with ZKCLUSTER_GUARDS_PODS. Users who may edit ZkClusters
- * may not be allowed to create pods, so they must not gain privileges through the pods that the
- * operator creates. Kubernetes' Pod Security covers what isn't checked here.
+ * Checks pods when the operator runs with ZKCLUSTER_GUARDS_PODS. A user might have permission to
+ * edit ZkClusters but not to create pods. That user must not gain privileges through the pods that
+ * the operator creates. Kubernetes' Pod Security covers what isn't checked here.
  */
 import type { Json } from '../api/crd.ts'
 import { isObject } from '../api/defaults.ts'

@@ -1,4 +1,4 @@
-/** The pod of a member, voter or observer. */
+/** Builds the pod of a member. The member may be a voter or an observer. */
 import { defined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -18,10 +18,10 @@ import type { DesiredInput } from './settings.ts'
 import { tlsMountPath, tlsSecretsOf } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
-/** What differs between voters and pools. */
+/** The input for building a pod, including what differs between voters and observer pools. */
 export interface PodInput {
   readonly input: DesiredInput
-  /** Name of its StatefulSet. */
+  /** The name of the pod's StatefulSet. */
   readonly set: string
   readonly selector: Labels
   readonly labels: Labels
@@ -85,8 +85,9 @@ export function podLabels(spec: ZkClusterSpec): Labels {
 const USERS: readonly string[] = ['runAsUser', 'runAsGroup', 'fsGroup']
 
 /**
- * The pod's security context. A null in the spec removes the default value. User ids are left out
- * if Kubernetes assigns them, as on OpenShift.
+ * Returns the pod's security context. Setting a field to null in the spec removes the default for
+ * that field. The default user and group ids are left out if Kubernetes assigns ids itself, as on
+ * OpenShift.
  */
 export function securityContext({ cluster, settings }: DesiredInput): Part {
   const defaults: Part = POD_SECURITY
@@ -238,7 +239,7 @@ export interface ClaimedVolume {
   readonly restoreFrom?: string
 }
 
-/** Volumes that come from claims. */
+/** Returns the pod's volumes that are backed by PersistentVolumeClaims. */
 export function claimedVolumes(spec: ZkClusterSpec): readonly ClaimedVolume[] {
   const { ephemeral, data, log } = spec.storage
   if (ephemeral) return []
@@ -255,8 +256,8 @@ export function claimedVolumes(spec: ZkClusterSpec): readonly ClaimedVolume[] {
 }
 
 /**
- * The annotations of claims, if there are any. They include a list of their keys, so that the
- * operator can remove them later.
+ * Returns the annotations for the PersistentVolumeClaims, or undefined if the spec has none. An
+ * extra annotation lists their keys, so that the operator can remove them later.
  */
 function claimAnnotations({ storage }: ZkClusterSpec): Labels | undefined {
   const keys = Object.keys(storage.annotations ?? {}).sort()

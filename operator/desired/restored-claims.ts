@@ -1,4 +1,6 @@
-/** Claims that are restored from a snapshot or a backup. */
+/**
+ * Builds the PersistentVolumeClaims whose volumes are restored from a VolumeSnapshot or a backup.
+ */
 import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Labels, type Manifest, type Part } from '../api/manifest.ts'
 import { Annotation, voterSelector } from './labels.ts'
@@ -13,9 +15,10 @@ interface RestoredClaim {
 }
 
 /**
- * Builds a claim for the first voter, with the name that the StatefulSet expects. Like the claims
- * that a StatefulSet creates, it has no owner and only few labels. If it had the label
- * `app.kubernetes.io/instance`, Argo CD would consider the ownerless claim its own and prune it.
+ * Builds a PersistentVolumeClaim for the first voter, with the name that the StatefulSet expects.
+ * Like the claims that a StatefulSet creates, it has no owner and only a few labels. It must not
+ * have the label `app.kubernetes.io/instance`, or Argo CD would consider it one of its own objects
+ * and prune it.
  */
 function firstClaim(
   { cluster }: DesiredInput,
@@ -43,10 +46,16 @@ export function restoredClaims(input: DesiredInput): readonly RestoredClaim[] {
   })
 }
 
-/** The prefix of `from` for a claim that a backup fills. No VolumeSnapshot can have such a name. */
+/**
+ * The prefix of `RestoredClaim.from` if the volume is restored from a backup rather than a
+ * VolumeSnapshot. No VolumeSnapshot's name can start with this prefix.
+ */
 export const FROM_BACKUP = 'backup:'
 
-/** The data claim for spec.restore, which starts empty. */
+/**
+ * Builds the PersistentVolumeClaim into which `spec.restore` restores a backup. The volume starts
+ * out empty.
+ */
 export function claimForBackup(input: DesiredInput): RestoredClaim | undefined {
   const { spec } = input.cluster
   const [data] = claimedVolumes(spec)

@@ -44,8 +44,9 @@ export function clientService(input: DesiredInput): Manifest {
 }
 
 /**
- * The Services with the names that clients of pravega's operator use. Bitnami's Services already
- * have the same names as ours.
+ * Builds the Services that existing clients use if the cluster was adopted from Pravega's operator.
+ * A cluster adopted from Bitnami needs none, because its Services already have the same names as
+ * ours.
  */
 export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
@@ -60,7 +61,10 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
   })
 }
 
-/** The Services of `spec.extraServices`, except for names that the cluster uses anyway. */
+/**
+ * Builds the Services in `spec.extraServices`. An entry is skipped if the cluster already has a
+ * Service with that name.
+ */
 export function extraServices(input: DesiredInput): readonly Manifest[] {
   const { meta, spec } = input.cluster
   const taken = [names.client(meta.name), ...adoptedServices(input).map(each => each.metadata.name)]
@@ -82,10 +86,10 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 }
 
 /**
- * Builds the Service of a pool. A pool that may scale to zero could leave its clients without a
- * member, so the Service of such a pool selects the same members as the cluster's Service. That
- * holds even while the pool has observers. A selector that changed with the pool's size would have
- * to take effect on all nodes before the last observer is drained.
+ * Builds the Service of an observer pool. A pool that may scale to zero could leave its clients
+ * without a member. So the Service of such a pool always selects the same members as the cluster's
+ * Service. Switching the selector only when the pool becomes empty wouldn't be safe, because the
+ * change would have to reach all Kubernetes nodes before the last observer is drained.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
@@ -117,7 +121,7 @@ function serviceFor(
 
 /** A member that clients outside Kubernetes connect to. */
 interface ExternalMember {
-  /** Name of its StatefulSet. */
+  /** The name of the member's StatefulSet. */
   readonly set: string
   readonly ordinal: number
   readonly id: number
@@ -131,7 +135,10 @@ export function ofMember(text: string, { set, ordinal, id }: ExternalMember): st
 /** The Service of the member with this ordinal. */
 export type ServiceOf = (ordinal: number) => Manifest
 
-/** Builds the voters' own Services. Undefined if the spec asks for none. */
+/**
+ * Returns a function that builds the Service for a single voter, or undefined if the spec has no
+ * `memberServices`.
+ */
 export function voterServices(input: DesiredInput): ServiceOf | undefined {
   const { meta, spec } = input.cluster
   const services = spec.memberServices
@@ -148,8 +155,8 @@ export function observerServices(input: DesiredInput, pool: Pool): ServiceOf | u
 }
 
 /**
- * Returns a builder for the Service of a single member. Such a Service sends no clients to its
- * member while that isn't ready.
+ * Returns a function that builds the Service for a single member. Such a Service forwards no
+ * clients while its member isn't ready.
  */
 function memberServices(
   input: DesiredInput,

@@ -15,8 +15,8 @@ export interface OperatorSettings {
   /** The DNS domain, which is `cluster.local` in nearly every cluster. */
   readonly clusterDomain: string
   /**
-   * True if Kubernetes assigns user ids per namespace, and refuses pods that ask for another, as
-   * OpenShift does.
+   * True if the platform assigns user ids to each namespace, and refuses pods that ask for a
+   * different user id. OpenShift does this.
    */
   readonly givesUsers?: boolean
 }
@@ -24,8 +24,8 @@ export interface OperatorSettings {
 /** Observations that the manifests depend on. */
 export interface Facts {
   /**
-   * Until when members may start with an empty disk, in seconds since 1970. It is set only until
-   * the ensemble has been created.
+   * The time until which members may start with an empty disk, in seconds since 1970. Undefined
+   * once the ensemble has been created.
    */
   readonly firstStartUntil: number | undefined
   /**
@@ -38,15 +38,18 @@ export interface Facts {
    * changes, they must restart.
    */
   readonly credentialsUid: string
-  /** The image that members keep, because the spec's image would be a downgrade. */
+  /**
+   * Set if the image in the spec would be a downgrade. It is the image that the members keep
+   * running instead.
+   */
   readonly heldImage: string | undefined
   /** TLS between members, or undefined if they use plaintext. */
   readonly memberTls: MemberTls | undefined
   /** The members' Kerberos settings. Absent if they don't use Kerberos. */
   readonly kerberos?: KerberosSetup | undefined
   /**
-   * How far the members have got in the switch to passwords. Absent if they run without
-   * `spec.auth`.
+   * The stage that the members have reached in switching to password authentication (see
+   * `AUTH_STAGES`). Absent if they run without `spec.auth`.
    */
   readonly auth?: AuthStage | undefined
   /** When a restart of the whole cluster was last requested. */
@@ -65,29 +68,41 @@ export interface Facts {
    * that restored the disk.
    */
   readonly restored: ReadonlyMap<number, string>
-  /** The voters whose disks existed before this ZkCluster. Maps each id to the uid of its claim. */
+  /**
+   * The voters whose disks existed before this ZkCluster. Maps each voter's id to the uid of its
+   * PVC.
+   */
   readonly inherited: ReadonlyMap<number, string>
   /**
-   * The claim settings of each volume, taken from the voters' StatefulSet, where they can't change.
-   * Absent if there is no StatefulSet.
+   * The PVC settings of each volume. They are read from the voters' StatefulSet, whose claim
+   * templates can't be changed. Absent if there is no StatefulSet.
    */
   readonly claimSettings?: ReadonlyMap<string, ClaimSettings> | undefined
   /** True if spec.stopped is set and no member has a pod. */
   readonly isStopped?: boolean
   /**
-   * True if the archiver must not run for now, because a voter needs the resources that it uses.
+   * True if the archiver must stay stopped for now, because a voter needs the archiver's resources.
    */
   readonly isArchiverDisplaced?: boolean
-  /** The StatefulSets whose pods don't get the anti-affinity of `separateNodes` yet. */
+  /**
+   * The names of the StatefulSets that lack the anti-affinity rule for `separateNodes`, and that
+   * the operator won't add it to yet. Adding the rule would restart their pods.
+   */
   readonly postponedSeparations?: ReadonlySet<string>
-  /** The record of the migration. Absent if the cluster has no old members. */
+  /**
+   * The stored state of a migration from another ensemble. Absent unless members of the old
+   * ensemble are part of this cluster.
+   */
   readonly migration?: MigrationRecord | undefined
 }
 
 export interface Pool {
   readonly resource: ZkObservers
   readonly firstId: number
-  /** How many of its observers can't start for lack of room on the nodes or in a quota. */
+  /**
+   * The number of the pool's observers that can't start, because the nodes are full or a quota is
+   * used up.
+   */
   readonly waitingForRoom?: number
 }
 

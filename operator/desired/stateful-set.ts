@@ -18,9 +18,9 @@ const MANAGEMENT = {
 } as const
 
 /**
- * The voters' StatefulSet. `replicas` comes from the planner instead of the spec, because members
- * join and leave one at a time. `sizes` are those of the existing volume templates, which cannot
- * change in place.
+ * Builds the voters' StatefulSet. `replicas` comes from the planner instead of the spec, because
+ * members join and leave one at a time. `sizes` has the volume sizes from the existing
+ * StatefulSet's claim templates, which Kubernetes doesn't allow to change.
  */
 export function voterSet(
   input: DesiredInput,
@@ -50,8 +50,8 @@ export function voterSet(
   }
   const templates = claimed.map(volume => claimTemplate(spec, volume, selector))
   return statefulSet(pod, replicas, {
-    // Claims are retained on a scale-down, because the planner decides what happens to the claims
-    // of removed voters.
+    // Kubernetes must keep the PVCs on a scale-down, because the operator's planner decides what
+    // happens to the PVCs of removed voters.
     persistentVolumeClaimRetentionPolicy: {
       whenDeleted: spec.storage.whenDeleted,
       whenScaled: 'Retain',

@@ -30,7 +30,10 @@ export function tlsSecretsOf({ cluster, facts }: DesiredInput): readonly TlsSecr
   return tlsSecrets({ clients: cluster.spec.tls?.clients, members: facts.memberTls })
 }
 
-/** The Secrets for these names. A pod doesn't start until they exist. */
+/**
+ * Returns the TLS Secrets that a pod mounts, with the keys that each must contain. A pod doesn't
+ * start until these Secrets exist.
+ */
 export function tlsSecrets({ clients, members }: TlsSecretNames): readonly TlsSecret[] {
   const own = ['tls.key', 'tls.crt']
   const all = [...own, 'ca.crt']
@@ -50,8 +53,8 @@ export function tlsMountPath(volume: TlsVolumeName): string {
 }
 
 /**
- * The key that makes the plaintext port accept TLS too. Members refuse to start if it is on and
- * they have no key store.
+ * The zoo.cfg key that makes the plaintext port accept TLS too. A member refuses to start if this
+ * setting is on and there is no key store.
  */
 const BOTH_ON_ONE_PORT = 'client.portUnification'
 
@@ -65,7 +68,7 @@ export function clientPorts({
   return config[BOTH_ON_ONE_PORT] === 'true' ? ['secure', 'client'] : ['secure']
 }
 
-/** The port in connect strings. */
+/** Returns the port to use in connect strings. */
 export function connectPort(spec: Pick<ZkClusterSpec, 'tls' | 'config'>): number {
   return PORTS[clientPorts(spec)[0]]
 }
@@ -97,8 +100,8 @@ export function tlsConfig(
 }
 
 /**
- * The keys for the key store and the trust store, which are both in the mounted Secret
- * (node/io/tls/stores.ts).
+ * Returns the zoo.cfg settings for the key store and the trust store. Both stores are in the
+ * mounted Secret (node/io/tls/stores.ts).
  */
 export function stores(
   prefix: string,

@@ -27,8 +27,8 @@ export const Path = {
   /** The immutable ConfigMap. */
   config: '/etc/zkcluster/config',
   /**
-   * The mutable ConfigMap. It holds the initial list of servers, the permission to start with an
-   * empty disk, the disks to wipe, and the reloadable settings.
+   * The mutable ConfigMap. It holds the initial list of servers and the reloadable settings. It
+   * also says whether members may start with an empty disk, and which disks must be wiped.
    */
   ensemble: '/etc/zkcluster/ensemble',
 } as const
@@ -38,12 +38,12 @@ const WORDS: readonly string[] = ['srvr', 'ruok', 'isro', 'mntr', 'conf', 'stat'
 
 const WORDS_KEY = '4lw.commands.whitelist'
 
-/** Values that differ from ZooKeeper's defaults, for reasons that apply to every pod. */
+/** Settings that every member needs on Kubernetes, in place of ZooKeeper's defaults. */
 const BASE: Readonly<Record<string, string>> = {
   tickTime: String(DEFAULT_TIMES.tickTime),
   initLimit: String(DEFAULT_TIMES.initLimit),
   syncLimit: String(DEFAULT_TIMES.syncLimit),
-  // Retry without limit (0) to bind the election port, because the pod's address may not exist yet
+  // Keep trying to bind the election port (0 means no limit). The pod's address may not exist yet
   // when the member starts.
   electionPortBindRetry: '0',
   'autopurge.snapRetainCount': '3',
@@ -114,7 +114,10 @@ export function serverLine(id: number, host: string, role: 'participant' | 'obse
   return `server.${id}=${host}:${PORTS.quorum}:${PORTS.election}:${role};${PORTS.client}`
 }
 
-/** Ids of the present voters, ascending. The spec may ask for more or fewer. */
+/**
+ * Returns the ids of the current voters in ascending order. The spec may ask for more or fewer
+ * voters.
+ */
 export function presentVoters({ startList }: Pick<Facts, 'startList'>): readonly PeerId[] {
   return votersOf(parseMembership(startList, true))
     .map(member => member.id)

@@ -19,13 +19,13 @@ export interface Environment {
   readonly logLevel: string
   readonly ratePerSecond: number
   /**
-   * If true, pods may not access the node, run as root, or use other clusters' Secrets
-   * (desired/pod-guard.ts).
+   * If true, the pods that the operator creates must not access their Kubernetes node, run as root,
+   * or use other clusters' Secrets (desired/pod-guard.ts).
    */
   readonly guardsPods: boolean
   /**
-   * If true, the operator asks the API server whether this is OpenShift, which decides
-   * `settings.givesUsers`.
+   * If true, the operator asks the API server whether it runs on OpenShift, and sets
+   * `settings.givesUsers` accordingly.
    */
   readonly detectsOpenShift: boolean
 }

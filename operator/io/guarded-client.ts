@@ -29,8 +29,8 @@ export class GuardedClient extends KubeClient {
 
   async #admit({ kind, metadata, spec }: Manifest): Promise<void> {
     const { template } = spec as { readonly template: { readonly spec: JsonObject } }
-    // Only the pods of the archiver and of a restore may refer to claims by name. Members get their
-    // claims from the StatefulSet's claim templates.
+    // Only the archiver's pods and the restore Job's pods may refer to PVCs by name. Members get
+    // their PVCs from the StatefulSet's claim templates.
     const [pod, claims] =
       kind === 'StatefulSet' ? [template.spec, []] : withoutClaims(template.spec)
     const message = podViolation(pod) ?? (await this.#ownershipViolation(metadata, pod, claims))
@@ -54,9 +54,9 @@ export class GuardedClient extends KubeClient {
       const found = (await this.get(key))?.metadata
       const missing = missingGuardLabels({ namespace, ...found }, cluster)
       if (missing === undefined) continue
-      // An archive's claim proves that it is meant for this cluster with a separate label. It must
-      // not have the cluster's label, because users delete the members' claims by that label and
-      // would delete the archive with them.
+      // The archive's PVC shows which cluster it is for with a special label. It must not have the
+      // cluster's usual label, because users delete the members' PVCs by that label and would
+      // delete the archive too.
       const isArchive = key.kind === KINDS.claim.kind
       if (isArchive && found?.labels?.[Label.backupOf] === cluster.name) continue
       const expected = isArchive ? `the label ${Label.backupOf}: ${cluster.name}` : missing

@@ -68,7 +68,7 @@ const WATCH_SECONDS = 300
 const WATCH_GRACE_SECONDS = 30
 
 interface ClientTimeouts extends Timeouts {
-  /** Duration of a watch, instead of five minutes. */
+  /** How long a watch lasts. Defaults to `WATCH_SECONDS`. */
   readonly watchSeconds?: number
 }
 
@@ -148,8 +148,8 @@ export class KubeClient implements KubeApi {
   }
 
   /**
-   * Sends `body` as a patch for the object in `manifest`. If the API server finds it invalid, adds
-   * any invalid quantities in `manifest` to the error.
+   * Sends `body` as a patch for the object in `manifest`. If the API server rejects the patch as
+   * invalid, the thrown error also names any malformed resource quantities in `manifest`.
    */
   async #write(manifest: Manifest, suffix: string, body: unknown, type: string): Promise<void> {
     try {
@@ -186,8 +186,8 @@ export class KubeClient implements KubeApi {
       metadata: { name: pod.name, namespace: pod.namespace },
       deleteOptions: { preconditions: { ...only } },
     }
-    // Don't retry after a pause, because the observation that justified the eviction would be
-    // outdated by then.
+    // `isSentOnce` turns off retries. By the time of a retry, the cluster's state may have changed,
+    // and the eviction may no longer be safe.
     await this.#server.call({
       method: 'POST',
       path: `${pathOf(pod)}/eviction`,

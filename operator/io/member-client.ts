@@ -43,8 +43,9 @@ interface MemberPorts {
 
 const TIMEOUT_MS = 2000
 /**
- * The total time limit for all requests to a busy member. It is short because an observation
- * expires after ten seconds.
+ * The total time limit for the requests in `describe` if the pod is ready. A slow member in a ready
+ * pod may just be busy, so it gets more time than usual. The limit can't be much longer, because
+ * the operator won't restart a member based on data that is more than ten seconds old.
  */
 const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
@@ -65,9 +66,11 @@ export class MemberClient implements EnsembleApi {
         this.#get(host, '/commands/zabstate', leftMs()),
         this.#get(host, '/commands/monitor', leftMs()),
       ])
-      // Send `conf` last, because `monitor` would otherwise count its connection as a client's.
+      // Send `conf` last. Otherwise `monitor` would count the connection that carries `conf` as a
+      // client connection.
       const conf = await askPlainWord(host, this.#ports.client, 'conf', leftMs())
-      // Discard an incomplete answer, which would look like a configuration without some members.
+      // Discard an incomplete answer to `conf`. It would look like a configuration in which some
+      // members are missing.
       return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
       // The state of a member that does not answer is unknown.
@@ -164,7 +167,7 @@ export function answerOf(
     role,
     isServing: zab.isServing && role !== 'looking',
     isVoting: zab.isVoting,
-    // A member that does not serve still knows the last zxid on its disk.
+    // Even a member that isn't serving clients can report the last zxid on its disk.
     zxid: zxidOf(zab.lastZxid ?? pod['zxid']),
     version: typeof monitor['version'] === 'string' ? versionOf(monitor['version']) : '',
     membership: zab.isServing ? membershipOf(conf) : undefined,
@@ -180,7 +183,8 @@ export function answerOf(
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
     ...failedLookupsOf(pod),
-    // Cut off the command that the member recommends, because it only applies outside Kubernetes.
+    // The member's message ends with a command to run. Remove that part, because the command only
+    // applies outside Kubernetes.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,

@@ -3,7 +3,9 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import type { ZkClusterStatus } from '../api/types.ts'
 
-/** Names and help texts. Tests compare the docs and dashboards with them. */
+/**
+ * The names and help texts of the metrics. Tests check the docs and dashboards against this list.
+ */
 export const OPERATOR_METRICS = {
   zkcluster_operator_reconciles_total: 'Number of reconciliations, by result.',
   zkcluster_operator_reconcile_seconds: 'Duration of a reconciliation.',

@@ -89,7 +89,8 @@ async function create(
     { name: 'authorityKeyIdentifier', keyIdentifier },
   ])
   draft.signatureOid = draft.siginfo.algorithmOid = SHA256_WITH_RSA
-  // The first part of a certificate is the one that is signed (RFC 5280, 4.1).
+  // The signature covers only the first element of the certificate's ASN.1 sequence (RFC 5280,
+  // 4.1).
   const [content] = pki.certificateToAsn1({ ...draft, signature: '' }).value as asn1Types.Asn1[]
   const signed = Buffer.from(asn1.toDer(content!).getBytes(), 'binary')
   draft.signature = (await promisify(sign)('sha256', signed, authority?.key ?? key)).toString(

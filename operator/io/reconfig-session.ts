@@ -46,8 +46,8 @@ export async function reconfigure(
 
 /**
  * Calls `sync`, and ignores a lost connection. A leader that has removed itself from the ensemble
- * closes its connections, and may never accept another one. The reconfiguration is committed
- * nevertheless.
+ * closes its connections, and may never accept another one. That isn't a failure, because the
+ * reconfiguration is already committed.
  */
 async function sync(client: ZkClient): Promise<void> {
   const lost = new AbortController()

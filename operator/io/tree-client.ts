@@ -36,8 +36,8 @@ const SESSION_MS = 10_000
 const DELETE_MS = 10_000
 
 /**
- * The ACL of parent znodes and quotas. It allows reading, because client libraries read each parent
- * of a path that they create.
+ * The ACL for the parent znodes that the operator creates, and for quota znodes. It allows reading,
+ * because client libraries read each parent of a path that they create.
  */
 const READ_ONLY: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.read }]
 
@@ -75,15 +75,15 @@ export class TreeClient implements TreeApi {
         run(async zk => {
           for (const path of ['/', SYSTEM_PATH, QUOTA_PATH]) await ensure(zk, path, acl)
         }),
-      // The operator need not wait for the end of the session.
+      // Close the session in the background, because the operator needn't wait for that.
       close: () => void client?.then(zk => zk.close()).catch(() => {}),
     }
   }
 }
 
 /**
- * The value stored in the quota znode of a tenant. It distinguishes that quota from one that a
- * deleted ZkNode has left behind.
+ * Marks a tenant's quota. It is the value of the tenant's znode below /zookeeper/quota, and
+ * distinguishes that quota from one that a deleted ZkNode has left behind.
  */
 const OF_TENANT = 'tenant'
 
@@ -123,8 +123,8 @@ async function setQuota(
 }
 
 /**
- * Sets a quota and protects it with an ACL. Clients can then neither change its limits or usage,
- * nor hide it by adding another quota further down.
+ * Sets a quota and protects its znodes with an ACL. Clients then can't change the quota's limits or
+ * recorded usage. They also can't get around it by adding another quota lower in the subtree.
  */
 async function reconcileQuota(
   zk: ZkClient,
@@ -192,8 +192,8 @@ async function remove(
 }
 
 /**
- * Removes empty parents, because they count against the tenant's quota and their ACL doesn't let
- * the tenant delete them.
+ * Removes the empty parents of `path`, below the tenant's top znode. They count against the
+ * tenant's quota, and their ACL doesn't let the tenant delete them.
  */
 async function removeParents(zk: ZkClient, path: string, tops: readonly string[]): Promise<void> {
   const isBelowTop = (at: string): boolean =>

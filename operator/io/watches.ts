@@ -103,7 +103,8 @@ async function watchOne(options: WatchOptions, namespace: string, source: Source
     } catch (error) {
       version = undefined
       if (performance.now() - beganMs > HEALTHY_MS) backoff.reset()
-      // The jitter keeps all watches from listing at once when the API server returns.
+      // Add jitter, so that the watches don't all list their objects at once when the API server is
+      // available again.
       retryMs = Math.round(backoff.nextMs() * (1 + Math.random()))
       if (!signal.aborted) log.warn('watch', { kind, namespace, error: String(error), retryMs })
     }

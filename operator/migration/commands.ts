@@ -27,9 +27,9 @@ export function patchCluster({ meta }: ZkCluster, spec: object): string {
 }
 
 /**
- * Builds a Helm command that first checks that the release's chart is the ZooKeeper chart itself.
- * ZooKeeper may be a subchart of another application, which labels don't reveal. Without the check,
- * the command would then replace or delete that application's release.
+ * Builds a Helm command that runs only if the release was installed from the ZooKeeper chart
+ * itself. ZooKeeper may instead be a subchart of another application, and the labels don't show
+ * that. Without the check, the command would replace or delete that whole application.
  */
 function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
   const release = `-n ${quoted(namespace)} ${quoted(name)}`
@@ -80,16 +80,16 @@ export function admitNewMembers(old: OldWorkload, { cluster, settings }: Desired
 }
 
 /**
- * A flag that gives a new leader more time to start. Apache's followers try to reach a new leader
- * five times, 100 ms apart by default. A freshly restarted JVM with little CPU can take longer to
- * open its port. The election then stalls for `initLimit` ticks, and the clients' sessions can
- * expire when the old leader is restarted.
+ * A JVM flag that gives a new leader more time to start. Apache's followers try to reach a new
+ * leader five times, 100 ms apart by default. A freshly restarted JVM with little CPU can take
+ * longer than that to open its quorum port. Without the flag, the election after a restart of the
+ * leader could stall for `initLimit` ticks, and the clients' sessions could expire.
  */
 const RETRY_FLAG = '-Dzookeeper.leaderConnectDelayDuringRetryMs=1000'
 
 /**
- * Returns the environment variable that sets RETRY_FLAG, unless the old members already use that
- * variable.
+ * Returns JDK_JAVA_OPTIONS with RETRY_FLAG as its value. Returns an empty list if the old members
+ * already set JDK_JAVA_OPTIONS.
  */
 function retryVariables({ variables }: OldWorkload): readonly { name: string; value: string }[] {
   const name = 'JDK_JAVA_OPTIONS'
@@ -102,8 +102,9 @@ export function enableSettings(old: OldWorkload, pairs: readonly string[]): stri
 }
 
 /**
- * Builds the command that sets variables on the old members. Unlike setting the chart's
- * `extraEnvVars` or `jvmFlags`, the command doesn't overwrite any values of the Helm release.
+ * Builds the command that sets environment variables on the old members. It changes the StatefulSet
+ * directly, because setting the chart's `extraEnvVars` or `jvmFlags` could overwrite existing
+ * values of the Helm release.
  */
 function setVariables(old: OldWorkload, pairs: readonly string[]): string {
   return kubectl(
@@ -166,8 +167,8 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
  */
 export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
   if (layout !== 'pravega') return release && helm(release, 'uninstall')
-  // Remove the finalizer ourselves. Pravega's operator would normally remove it, but has been
-  // stopped by now. If that operator were running, it would delete the claims first.
+  // Remove the finalizer ourselves, because Pravega's operator has been stopped by now. If that
+  // operator were running, it would delete the PVCs and then remove the finalizer.
   const metadata = { finalizers: null }
   const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
   return [
@@ -182,8 +183,8 @@ export function deletePolicy({ namespace, name }: OldWorkload, { meta }: ZkClust
 }
 
 /**
- * Builds the commands that remove `migrateFrom`, and the objects that the other commands have
- * created.
+ * Builds the commands that remove `migrateFrom`, and that delete the objects created by the
+ * migration's earlier commands.
  */
 export function cleanUp(old: OldWorkload, cluster: ZkCluster): string {
   const secret = `secret/${superUserSecret(cluster)}`

@@ -1,4 +1,7 @@
-/** Reads the Secrets with which the operator logs in to old members. */
+/**
+ * Reads the Secrets that the operator needs during a migration, to log in to the members of the old
+ * ensemble.
+ */
 
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -14,7 +17,10 @@ const NEEDED_KEYS = {
   tls: ['ca.crt'],
 } as const
 
-/** Reads the credentials. If a Secret is unusable, `secretProblem` describes the first one. */
+/**
+ * Reads the credentials for the old ensemble. If any Secret is unusable, the result has only
+ * `secretProblem`, which describes the first problem found.
+ */
 export async function readOldCredentials(
   kube: KubeApi,
   cluster: ObjectMeta,
@@ -26,9 +32,9 @@ export async function readOldCredentials(
     if (name === undefined) continue
     const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
     if (secret === undefined) return { secretProblem: `Secret ${name} does not exist` }
-    // Require the guard labels. The operator sends the Secret's content to servers that the
-    // ZkCluster's author chooses, so that author could otherwise obtain any Secret of the
-    // namespace.
+    // If the operator's option `guardPods` is on, the Secret must be labelled for this cluster. The
+    // operator sends the Secret's content to servers that the ZkCluster's author chooses. Without
+    // this check, that author could obtain any Secret in the namespace.
     const labels = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
     if (labels) return { secretProblem: `Secret ${name} lacks ${labels}, which guardPods needs` }
     const missing = NEEDED_KEYS[kind].find(key => !textAt(secret, 'data', key))

@@ -21,8 +21,8 @@ export function isOldMember({ name, namespace }: ObjectMeta, { addresses }: Memb
 }
 
 /**
- * The ConfigMap entries of a migration. Members read `migrating` (node/config/pod.ts), and the
- * operator reads the record.
+ * Returns the entries that a migration adds to the ConfigMap. Members read the entry `migrating`
+ * (node/config/pod.ts), and the operator reads the entry under `RECORD_KEY`.
  */
 export function migrationData(input: DesiredInput): Readonly<Record<string, string>> {
   const { migration } = input.facts
@@ -31,15 +31,17 @@ export function migrationData(input: DesiredInput): Readonly<Record<string, stri
 }
 
 /**
- * The ids of the members that clients should connect to. These are the current voters or, during a
- * migration, all new members that will become voters.
+ * Returns the ids of the members that clients should connect to. Normally these are the current
+ * voters. During a migration, they are all the new members that will become voters.
  */
 export function ownMembers({ cluster, facts }: DesiredInput): readonly number[] {
   if (facts.migration === undefined) return presentVoters(facts)
   return Array.from({ length: cluster.spec.voters }, (_, ordinal) => voterId(cluster, ordinal))
 }
 
-/** The old members, as peers of a NetworkPolicy. */
+/**
+ * Returns the NetworkPolicy peers that match the members of the old ensemble during a migration.
+ */
 export function oldPeers({ cluster, facts }: DesiredInput): readonly Part[] {
   if (facts.migration === undefined) return []
   const hosts = parseMembership(facts.startList, true)
@@ -62,9 +64,9 @@ function peerAt(host: string): readonly Part[] {
 }
 
 /**
- * The largest share of a member's memory for data that the tree should use. A sixteenth of that
- * memory is reserved for watches, and an alert fires at 80 % of the rest, so the tree should stay
- * below that point.
+ * The tree should use at most this share of the memory that a member has for data. It is the level
+ * at which an alert fires: 80 % of what remains after one sixteenth is reserved
+ * (`MemoryShares.reserveBytes`).
  */
 const TREE_SHARE: number = (15 / 16) * 0.8
 const STEP_MIB = 64
@@ -90,7 +92,10 @@ export function memberSettings(spec: ZkClusterSpec): ReadonlyMap<string, string>
   ])
 }
 
-/** The NetworkPolicy that the status suggests for the old members. */
+/**
+ * Returns the name of a NetworkPolicy that lets the new members and the operator reach the old
+ * members. The ZkCluster's status suggests creating this policy.
+ */
 export function oldPolicyName(set: string, cluster: string): string {
   return `${set}-from-${cluster}`
 }

@@ -1,4 +1,7 @@
-/** The steps that abandon a migration, once the old ensemble has all votes again. */
+/**
+ * The steps for abandoning a migration. They apply after all votes have been returned to the old
+ * members.
+ */
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -13,14 +16,14 @@ import { deletePolicy, kubectl, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**
- * The Helm values that undo our change of `zooServers`. An empty string resets it, because Helm
- * would ignore a null with `--reuse-values`.
+ * The Helm values that reset `zooServers` in Bitnami's chart, which was changed for the migration.
+ * We use an empty string, because Helm would ignore a null with `--reuse-values`.
  */
 const FORMER_VALUES = { zooServers: '' }
 
 /**
- * Returns the next step of abandoning the migration. The Services come first, because Helm 4
- * refuses to upgrade a release whose Service was modified.
+ * Returns the next step for abandoning the migration. The first step returns the Services to the
+ * old members, because Helm 4 refuses to upgrade a release whose Service was modified.
  */
 export function giveUpStep(
   observed: Observed,

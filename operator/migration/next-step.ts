@@ -48,8 +48,8 @@ export function nextStep(now: Situation): NextStep | undefined {
   if (wanted === undefined) return undefined
   const old = typeof migration.workload === 'string' ? undefined : migration.workload
   const reached = reachedStage(observed, migration)
-  // Suggest abandoning the migration only while an old member is the leader. Abandoning it deletes
-  // the new members, and under a new leader they may have the only copy of the data.
+  // Abandoning the migration deletes the new members, so suggest it only while an old member is the
+  // leader. If a new member leads, the new members may have the only copy of the data.
   const givesUp =
     wanted === 'Check' && reached === 'Shadow' && servingLeader(observed)?.old !== undefined
   const urgent =
@@ -113,8 +113,8 @@ function switchText({ spec }: ZkCluster): string {
 }
 
 /**
- * Tells the user to wait if an old member is down and an old pod has just restarted, because that
- * member isn't lost.
+ * Tells the user to wait if a member of the old ensemble is down and one of its pods has just
+ * restarted. The member is probably down only because of that restart.
  */
 function awaitRestart(now: Situation, { pods }: OldWorkload): NextStep | undefined {
   const { nowMs } = now.observed
@@ -142,9 +142,9 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
 }
 
 /**
- * Explains an obstacle to the migration. Users can accept an obstacle and continue, but that needs
- * their judgement, so no ready-made command is offered. The message of the obstacle `MemberDown`
- * already explains how to accept it.
+ * Explains an obstacle to the migration. Users can override some obstacles by listing them in
+ * `migrateFrom.accept`. That needs their judgement, so they get a hint but no ready-made command.
+ * `MemberDown` gets no hint, because its own message already has one.
  */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
@@ -155,8 +155,9 @@ function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
 }
 
 function setStage({ observed, step }: Situation, stage: string, description: string): NextStep {
-  // If the cluster has a problem, report that instead of suggesting the next stage. Obstacles don't
-  // count here, because each blocks only its own stage.
+  // If the cluster has a problem, report that instead of suggesting the next stage.
+  // `MigrationBlocked` doesn't count as a problem, because an obstacle to the migration blocks only
+  // one particular stage.
   if (step.step === 'refused' && step.reason !== 'MigrationBlocked') {
     return { description: `First solve this problem: ${step.message}.` }
   }
@@ -218,9 +219,9 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
 }
 
 /**
- * Chooses an environment variable of the old members in which to configure a super user. It must be
- * one that the Helm release doesn't set, because Helm would refuse or undo our change. Returns
- * undefined if the old members may already have a super user, even one from a Secret, because an
+ * Chooses an environment variable in which to configure a super user on the old members. It picks
+ * one that the Helm release doesn't set, because Helm would otherwise refuse or undo our change.
+ * Returns undefined if the old members may already have a super user, possibly from a Secret. An
  * existing super user must never be replaced.
  */
 function superUserVariable({ variables }: OldWorkload): string | undefined {
@@ -262,8 +263,9 @@ function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
 }
 
 /**
- * Returns the step that restarts the next old pod. Pods restart one at a time, with the leader
- * last. A restart waits until Java's cached addresses of the other pods are up to date.
+ * Returns the step that restarts the next pod of the old ensemble. Pods restart one at a time, with
+ * the leader last. After each restart there is a pause, because the other members may still have
+ * the restarted pod's previous IP address in a DNS cache.
  */
 function restartNext(
   { observed, migration }: Situation,

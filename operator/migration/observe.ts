@@ -1,4 +1,7 @@
-/** Reads the state of a migration: its record, the ids of the voters, and the old members. */
+/**
+ * Reads the state of a migration: what the operator has stored about it, the ids of the voters, and
+ * the members of the old ensemble.
+ */
 
 import { freeFirstId } from '../../client/migration/obstacles.ts'
 import type { OldEnsemble, OldServer } from '../../client/migration/old-ensemble.ts'
@@ -39,8 +42,8 @@ interface Ports {
 }
 
 /**
- * Reads the record of the migration. Both the ConfigMap and the status hold it, so that losing one
- * does no harm.
+ * Reads the migration's record. It is stored in both the ConfigMap and the status, so that losing
+ * one of the two does no harm.
  */
 function recordOf(cluster: ZkCluster, map: LiveObject | undefined): MigrationRecord | undefined {
   const found = [parseRecord(textAt(map, 'data', RECORD_KEY)), cluster.status.migration?.record]
@@ -67,9 +70,10 @@ interface Objects {
 }
 
 /**
- * Sets the id of the first voter from the existing objects, unless the spec gives one. The ids that
- * a migration has chosen are permanent, even if the ZkCluster is deleted and recreated with the
- * same claims.
+ * Returns the cluster with `firstId`, the id of its first voter, filled in from the existing
+ * Kubernetes objects. An id that is already set is kept. The ids that a migration has chosen must
+ * never change, even if the ZkCluster is deleted and then recreated with the same
+ * PersistentVolumeClaims.
  */
 export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   if (cluster.firstId !== undefined) return cluster
@@ -88,7 +92,7 @@ export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   return firstId === undefined ? cluster : { ...cluster, firstId }
 }
 
-/** Whether the ensemble exists, or its creation has begun. */
+/** Checks whether this ZkCluster already has an ensemble of its own, or is creating one. */
 function hasEnsemble({ cluster, sets, claims }: Observed): boolean {
   const isKept = claims.some(claim => claim.initialized !== undefined && !claim.isDeleting)
   const set = sets.get(names.voters(cluster.meta.name))
@@ -112,8 +116,9 @@ export async function withMigration(
   const isNew = stored === undefined && !hasEnsemble(observed)
   const recorded = stored && membershipIn(stored.members ?? observed.startList)
   const known = isNew ? undefined : knownMembership(observed, recorded)
-  // If there is no record but the configuration has old members, the ZkCluster was recreated in the
-  // middle of a migration, which must continue.
+  // A migration must continue while the configuration lists members of the old ensemble, even if no
+  // `MigrationRecord` is stored. The record is missing if the ZkCluster was recreated in the middle
+  // of the migration.
   const isOver = known === undefined ? stored === undefined : !known.members.some(isOld)
   if (!isNew && isOver) return observed
   const isUntouched = known === undefined || votersOf(known).every(isOld)
@@ -160,8 +165,8 @@ export async function withMigration(
 }
 
 /**
- * Returns the old ensemble to migrate from. Once the new members have started, its address comes
- * from the stored record, even if the spec now names other servers.
+ * Returns the old ensemble to migrate from. After the new members have started, the old servers'
+ * addresses come from the stored record, even if the spec now names other servers.
  */
 function sourceOf(
   { spec: { migrateFrom } }: ZkCluster,
@@ -179,13 +184,13 @@ function knownMembership(
 ): Membership | undefined {
   const [newest] = observed.pods
     .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
-    // Ignore configurations that the voters didn't agree to. A non-voting member may have got such
-    // a configuration from a leader that the voters didn't elect.
+    // Ignore configurations that the voters in `recorded` didn't agree to. A non-voting member may
+    // have received one from a leader that those voters didn't elect.
     .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
-  // Ignore a configuration with version 0, because it may never have been committed. If reconfig is
-  // disabled in the old ensemble, a new member just reports the list of servers that it started
-  // with.
+  // Ignore a configuration with version 0, because it may never have been committed. Such a version
+  // appears if reconfig is disabled in the old ensemble. A new member then just reports the list of
+  // servers that it started with.
   const proven = newest?.version === 0n ? undefined : newest
   return observed.committed ?? proven ?? recorded
 }
@@ -213,8 +218,8 @@ async function observeOld(
 }
 
 /**
- * Asks a pod again if it seems to be behind. The pods were asked before the old leader, and writes
- * may have arrived in between.
+ * Queries a pod again if it seems to lag behind the old leader. The pods were queried first and the
+ * old leader afterwards, so writes may have arrived in between.
  */
 async function askAgain(
   { ensemble }: Ports,

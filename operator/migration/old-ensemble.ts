@@ -28,7 +28,7 @@ export interface OldEnsembleApi {
   ): Promise<ReconfigOutcome>
 }
 
-/** The address and settings with which a step connects to an old member. */
+/** The address and settings that the operator uses to connect to an old member. */
 export interface OldRef {
   readonly place: HostPort
   readonly source: MigrationSource
@@ -51,8 +51,8 @@ export interface OldWorkload {
   readonly variables: ReadonlyMap<string, string>
   readonly hasScriptProbe: boolean
   /**
-   * True if the old chart's NetworkPolicy exists, but the additional policy that would admit the
-   * new members and the operator doesn't.
+   * True if the old chart has a NetworkPolicy, and no additional policy admits the new members and
+   * the operator yet.
    */
   readonly isIsolated: boolean
   readonly pods: readonly OldPod[]

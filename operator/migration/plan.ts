@@ -56,16 +56,16 @@ function blocked(observed: Observed, migration: ObservedMigration, stage: Stage)
 }
 
 /**
- * Prevents the cluster's objects from being created until the new members would be able to follow
- * the old ensemble.
+ * Delays the creation of the cluster's Kubernetes objects until nothing prevents the new members
+ * from following the old ensemble's leader.
  */
 export const beginMigration: Rule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
   const stage = cluster.spec.migrateFrom?.stage
-  // Refuse to begin a migration at Switch or Finish. A user may apply the manifest of a finished
-  // migration again, anywhere. Its `servers` may by now point to the cluster that replaced the old
-  // ensemble, and that cluster must not be taken over.
+  // Refuse to begin a migration at the stage Switch or Finish. A user may apply the manifest of a
+  // finished migration again, even in another namespace. Its `migrateFrom.servers` may now point to
+  // the cluster that replaced the old ensemble, and we must not take that cluster over.
   if (stage === 'Switch' || stage === 'Finish') {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
     return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
@@ -82,8 +82,8 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
 }
 
 /**
- * Takes the next step of the migration. This rule runs before those that wait for all members, so
- * that a broken pod can't block a rollback.
+ * Takes the next step of the migration. This rule runs before the rules that wait for all members,
+ * so that a broken pod can't block a rollback.
  */
 export const migrate: Rule = world => {
   const { observed, desired } = world
@@ -94,8 +94,8 @@ export const migrate: Rule = world => {
     const objects = [desired.voterSet(cluster.spec.voters, set.claimSizes)]
     return { step: 'apply', objects, message: 'starting members that follow without a vote' }
   }
-  // If `migrateFrom` was removed after all votes had moved, continue as in Switch, so that a new
-  // voter that has lost its disk still gets its vote back.
+  // If the user has removed `migrateFrom` after all old members lost their votes, continue as in
+  // the stage Switch. That way, a new voter that has lost its disk still gets its vote back.
   const stage = cluster.spec.migrateFrom?.stage ?? (hasOldVoters(observed) ? undefined : 'Switch')
   if (migration.old.secretProblem !== undefined && hasOldVoters(observed)) {
     return blocked(observed, migration, 'Shadow')
@@ -107,8 +107,8 @@ export const migrate: Rule = world => {
 }
 
 /**
- * Whether the observation covers every old member in the committed configuration. It misses a
- * member that has only just joined.
+ * Checks whether `migration.members` covers every old member in the committed configuration. It may
+ * lack a member that has just joined, because the operator hasn't queried that member yet.
  */
 function isComplete({ committed, cluster }: Observed, { members }: ObservedMigration): boolean {
   const old = committed?.members.filter(member => isOldMember(cluster.meta, member))
@@ -127,8 +127,8 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   const members = migration.members.filter(({ id }) => committedMember(observed, id) !== undefined)
   const voting = members.filter(({ id }) => isCommittedVoter(observed, id))
   const joiner = joinerOf(observed)
-  // Once no old member votes, let a new voter join without the checks of old members below, so that
-  // they can't hold up its repair.
+  // If no old member has a vote any more, let a new voter join right away. The checks below concern
+  // old members, and must not hold up the repair of a new voter.
   if (voting.length === 0 && joiner !== undefined) return join({ ...world, gate: open })
   if (voting.length === 0) {
     if (stage !== 'Finish' || blocked(observed, migration, stage) !== undefined) return undefined
@@ -141,8 +141,9 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   if (away !== undefined)
     return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
-  // Remove a dead voter first, because an observer can only get a vote if the serving voters also
-  // form a quorum in the new configuration.
+  // If the user has declared an old voter gone, take its vote away before a new member gets one.
+  // The reconfiguration that promotes an observer needs a quorum of the new configuration, and only
+  // the voters that already serve count towards that quorum.
   const dead = voting.find(({ id }) => gone.has(id))
   if (joiner !== undefined && dead === undefined) {
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
@@ -161,8 +162,8 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
 }
 
 /**
- * Rolls the migration back. The old voters get their votes back first. Then the new members leave,
- * the leader last.
+ * Rolls the migration back. First the old voters get their votes back. Then the new members leave.
+ * If one of them is the leader, it leaves last.
  */
 function back(observed: Observed, migration: ObservedMigration): Step | undefined {
   const { cluster, committed } = observed
@@ -186,8 +187,9 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
       return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
-    // The member that gets its vote back is still an observer, and can't acknowledge the change. So
-    // the voters that are up must form a quorum in the new configuration without it.
+    // The member that is getting its vote back is still an observer, so it can't acknowledge the
+    // reconfiguration. The running voters must therefore form a quorum of the new configuration
+    // without that member.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
     if (2 * present > open.voters.length + 1 || broken.length === 0) {
       return withRole(observed, open, next, 'participant', `the way back: ${next.name} votes again`)
@@ -200,9 +202,9 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
 }
 
 /**
- * Delays a change of leader while a possible successor may have just changed its IP address.
- * Apache's members would keep connecting to the former address for `initLimit` ticks, and serve no
- * clients meanwhile.
+ * Delays a change of leader if a possible new leader may have just got a new IP address. Apache
+ * members would keep trying its former address for `initLimit` ticks, and would serve no clients
+ * during that time.
  */
 function awaitAddresses(
   observed: Observed,
@@ -221,8 +223,8 @@ function awaitAddresses(
 }
 
 /**
- * After a rollback, removes the annotation that says that the claims hold data. Otherwise a new
- * ZkCluster that uses these claims would mistake them for an existing ensemble.
+ * After a rollback, removes the annotation that marks the PersistentVolumeClaims as holding data.
+ * Otherwise a new ZkCluster that uses them would assume that its ensemble already exists.
  */
 function unmark(observed: Observed): Step | undefined {
   const claims = observed.claims.filter(claim => claim.initialized !== undefined)

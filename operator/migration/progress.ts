@@ -23,10 +23,10 @@ export function isAccepted({ cluster }: Observed, name: string): boolean {
 }
 
 /**
- * Returns the old members that aren't serving and that the user has declared gone, by accepting the
- * obstacle `MemberDown`. If the user gave no member id, the declaration applies only if exactly one
- * old member is down, or all are. Otherwise it could also cover a second member that is merely
- * restarting.
+ * Returns the old members that aren't serving and that the user has declared gone. The user
+ * declares that by listing `MemberDown:<id>` or just `MemberDown` in `migrateFrom.accept`.
+ * `MemberDown` without an id counts only if exactly one old member is down, or all of them are.
+ * Without this limit, a second member that is merely restarting would count as gone too.
  */
 export function goneMembers(
   observed: Observed,
@@ -49,13 +49,18 @@ export function reachedStage(
   return old.length === 0 ? 'Switch' : 'Switching'
 }
 
-/** The SASL users that Bitnami's variables name. */
+/**
+ * Returns the SASL users of the old ensemble, as listed in Bitnami's variable `ZOO_SERVER_USERS`.
+ */
 function oldUsers({ workload }: ObservedMigration): readonly string[] {
   if (typeof workload === 'string') return []
   return workload.variables.get('ZOO_SERVER_USERS')?.match(/[^,;\s]+/g) ?? []
 }
 
-/** The users of the new cluster, or undefined unless its members take passwords from ZkUsers. */
+/**
+ * Returns the names of the users that can log in to the new cluster with a password from a ZkUser.
+ * Returns undefined if the cluster doesn't use such passwords.
+ */
 function newUsers({ cluster, logins }: Observed): readonly string[] | undefined {
   return cluster.spec.kerberos === undefined ? logins?.userNames : undefined
 }
@@ -100,8 +105,9 @@ export function silentTowards(
 }
 
 /**
- * How long old members get to connect to a new pod. The new member prompts them every ten seconds,
- * and its name takes a moment to appear in DNS.
+ * How long the operator waits for the old members to connect to a new pod. They need some time,
+ * because the new member asks them to connect only every ten seconds, and its name takes a moment
+ * to appear in DNS.
  */
 const CALLED_MS = 60_000
 
@@ -111,8 +117,9 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const message = `Old members have another configuration, and ${splitText(observed)}.`
     yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
   }
-  // Check whether old members would forget reconfigurations only in the stage Shadow. Once votes
-  // have begun to move, stopping the migration halfway would be no safer than continuing.
+  // Old members may forget a reconfiguration when they restart. That is an obstacle only in the
+  // stage Shadow, while all voters are still old members. After that stage, some new members are
+  // already voters, and stopping halfway would be no safer than continuing.
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
@@ -127,8 +134,9 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
     return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
   })
-  // If the ZkCluster was recreated, the operator learns about the migration only from running
-  // members. Those members may therefore have been started without the settings for a migration.
+  // Find a pod that runs without the settings for a migration. That can happen if the ZkCluster was
+  // recreated during a migration. The operator then learns of the migration only from running
+  // members, so it may have started this pod before it knew.
   const unaware = pods.find(
     ({ id, answer }) => answer?.isServing && !answer.shadow && !isCommittedVoter(observed, id),
   )
@@ -193,7 +201,7 @@ export function roleOf({ answer }: OldMember): string {
   return answer?.role ?? 'unreachable'
 }
 
-/** When the operator first saw an old member in its present role. */
+/** Returns the time at which the operator first saw this old member in its current role. */
 export function roleSinceMs({ cluster, nowMs }: Observed, member: OldMember): number {
   const before = cluster.status.migration?.oldMembers?.find(({ id }) => id === member.id)
   return (before?.role === roleOf(member) ? parseTime(before.since) : undefined) ?? nowMs

@@ -1,12 +1,15 @@
-/** What a user can do about a split between the old and the new members of a migration. */
+/**
+ * Tells the user what to do about a split brain between the old and the new members during a
+ * migration.
+ */
 
 import { hasOldVoters, knownVoters, listed } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 
 /**
- * Returns the remedy. It is undefined outside a migration, or if the split is between pods of this
- * cluster.
+ * Returns the advice for the user. Returns undefined if no migration is in progress, or if the
+ * split brain is between this cluster's own pods.
  */
 export function oldMembersRemedy(observed: Observed): string | undefined {
   const { cluster, migration, pods, split } = observed

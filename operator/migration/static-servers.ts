@@ -7,7 +7,10 @@ import { quorumOf } from '../plan/gate.ts'
 import type { Observed, ObservedMigration } from '../ports/observed.ts'
 import { ownMembers } from './desired.ts'
 
-/** Returns an obstacle if old members could elect a leader of their own after a restart. */
+/**
+ * Checks whether the old members could elect a leader of their own after a restart. If so, returns
+ * that risk as an obstacle to the migration.
+ */
 export function staticServers(
   { cluster }: Observed,
   { workload, members, record }: ObservedMigration,
@@ -23,8 +26,8 @@ export function staticServers(
   if (workload.layout !== 'bitnami') return undefined
   const voters = listedVoters(workload.variables.get('ZOO_SERVERS') ?? '')
   const old = voters.filter(id => members.some(member => member.id === id))
-  // OnDelete is required because, in the middle of a rolling update, a pod may come back with the
-  // previous template.
+  // The old StatefulSet must use the OnDelete strategy. During a rolling update, a restarted pod
+  // could still get the previous template, with the previous ZOO_SERVERS.
   const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumOf(voters.length)
   if (isSafe) return undefined
   const { length } = record.oldVoters
@@ -46,7 +49,10 @@ function listedVoters(servers: string): readonly number[] {
   return [...new Set(ids)]
 }
 
-/** The value for `zooServers`: the old members in their original roles, and the new voters. */
+/**
+ * Returns the value for `zooServers` in Bitnami's Helm chart. It lists the old members in their
+ * original roles, and the new voters.
+ */
 export function zooServers({ old, record }: ObservedMigration, input: DesiredInput): string {
   const theirs = old.servers.flatMap(({ member }) => {
     const address = member?.addresses[0]

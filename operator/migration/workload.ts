@@ -74,8 +74,8 @@ function readLayout(template: JsonObject): OldWorkload['layout'] {
   if (labels[Label.cluster] !== undefined) return 'zkcluster'
   const mounts = listAt(serverContainer(template), 'volumeMounts')
   const paths = mounts.map(mount => textAt(mount, 'mountPath') ?? '')
-  // Bitnami's image ignores its environment variables if a zoo.cfg is mounted, so such a pod is
-  // treated like one with any other image.
+  // Bitnami's image ignores its environment variables if a zoo.cfg is mounted. So a pod that mounts
+  // one counts as 'other'.
   const usesVariables = !paths.some(path => path.endsWith('/zoo.cfg'))
   return paths.includes('/bitnami/zookeeper') && usesVariables ? 'bitnami' : 'other'
 }
@@ -92,9 +92,9 @@ function hasScriptProbe(pod: unknown): boolean {
 }
 
 /**
- * The variables for which an old pod must be restarted if they change. ZOO_SERVERS isn't one of
- * them, because a running pod takes its list of members from the file that its last reconfiguration
- * wrote.
+ * The environment variables that an old pod must have in common with its pod template. A pod that
+ * lacks the template's value for one of them must be restarted. ZOO_SERVERS isn't listed, because a
+ * running pod reads the list of members from the file that the last reconfig wrote.
  */
 const NEEDED_VARIABLES = [
   'ZOO_RECONFIG_ENABLED',

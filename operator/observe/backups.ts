@@ -40,9 +40,10 @@ export async function observeBackupRequests(
 }
 
 /**
- * Observes the backups. `known` holds the cluster's other objects. The ServiceAccount for backups
- * is never deleted. So if `known` lacks that account, the cluster has never had an archiver or a
- * restore, and there is no need to look for them.
+ * Observes a cluster's backups. `known` holds the cluster's objects that have already been read.
+ * The archiver and the restore Job use a ServiceAccount that is never deleted. If `known` lacks
+ * that account, the cluster has never had an archiver or a restore Job, so this function doesn't
+ * look for them.
  */
 export async function observeBackups(
   ports: Ports,
@@ -128,7 +129,8 @@ async function observeRestore(
     hasPod: pods.length > 0,
     isLingering: done !== undefined && textAt(done, 'status', 'phase') !== 'Succeeded',
     result: isComplete ? resultIn(textAt(container, 'state', 'terminated', 'message')) : undefined,
-    // Between two failures, the container runs and its pod is Ready, so also check its last exit.
+    // A container that keeps failing runs briefly between restarts, and its pod is Ready during
+    // that time. So also check how the container last exited.
     problem:
       pod === undefined ? refusal : ((await notRunningReason(kube, pod)) ?? lastEndOf(container)),
     hasFailed: refusal !== undefined || (numberAt(container, 'restartCount') ?? 0) > 0,
@@ -152,7 +154,10 @@ function hasRestored(pod: LiveObject): boolean {
   return exitCode === 0 || textAt(pod, 'status', 'phase') === 'Succeeded'
 }
 
-/** Parses the report of `zk restore`. The result is empty if the report was lost with its pod. */
+/**
+ * Parses the JSON report that `zk restore` leaves in its pod. The result is empty if there is no
+ * report, for example because the pod is gone.
+ */
 function resultIn(message: string | undefined): RestoreStatus {
   let report: Json
   try {

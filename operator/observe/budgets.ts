@@ -6,8 +6,8 @@ import type { LiveObject } from '../ports/kube-api.ts'
 import type { BudgetConflict } from '../ports/observed.ts'
 
 /**
- * Returns the pods with several budgets, or undefined if there are none. `budgets` are all budgets
- * of the namespace.
+ * Returns the pods that more than one PodDisruptionBudget selects, or undefined if there are none.
+ * `budgets` must contain all budgets in the namespace.
  */
 export function budgetConflict(
   budgets: readonly LiveObject[],

@@ -1,6 +1,6 @@
 /**
- * Reads the two Secrets of the member TLS that the operator manages. Private keys never leave this
- * module.
+ * Reads the two Secrets that the operator manages for TLS between members: one for the CA, and one
+ * for the members' certificate. Private keys never leave this module.
  */
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -24,7 +24,8 @@ export async function observeCertificates(
 ): Promise<ObservedCertificates | undefined> {
   const [wanted, own] = [spec.tls?.members, names.managedTls(name)]
   const isWanted = wanted !== undefined && wanted.secretName === undefined
-  // While the cluster is switching back to plaintext, its pods still need the Secret.
+  // Even if the spec no longer asks for the operator's certificates, pods still mount their Secret
+  // until the switch back to plaintext is complete.
   const isMounted = setups.some(each => each.memberTls?.secretName === own)
   if (!isWanted && (!isMounted || wanted?.secretName === own)) return undefined
   const [authority, members] = await Promise.all(

@@ -14,8 +14,9 @@ import { newestWarning } from './refusals.ts'
 import { readClaim } from './stateful-sets.ts'
 
 /**
- * Reads the voters' claims, sorted by ordinal. An ephemeral cluster ignores the claims of an
- * earlier cluster: it does not use their data, and does not decide what happens to them.
+ * Reads the voters' PVCs, sorted by ordinal. Returns none for a cluster with ephemeral storage,
+ * even if an earlier cluster has left PVCs behind. The operator neither uses nor manages those
+ * leftover PVCs.
  */
 export async function observeClaims(
   kube: KubeApi,
@@ -55,7 +56,7 @@ export async function observeStorageClasses(
   return undefined
 }
 
-/** The conditions of a claim from which we read when its resize began. */
+/** These conditions of a PVC tell us when its resize began. */
 const GROWS = ['FileSystemResizePending', 'Resizing'] as const
 
 /**

@@ -28,20 +28,22 @@ export function judgeLeaders(
       const config = membershipIn(answer?.membership)
       const isStray =
         config !== undefined &&
-        // Decide whether the voters must have agreed to this leader's configuration. Our own
-        // members never forget their configuration, so a higher version always comes from a
-        // reconfiguration or a recovery and can be trusted. An Apache server can fall back to an
-        // old configuration and give it a higher version, so the version of an old ensemble's
-        // member proves nothing.
+        // A version that is at least as high as the last known one normally makes a configuration
+        // trustworthy. The operator's own members never forget their configuration, so a higher
+        // version from them always comes from a reconfiguration or a recovery. That isn't true of
+        // an Apache server (`old`) in a migration, which can fall back to an earlier configuration
+        // and give it a higher version. So for an Apache leader, or for a lower version, check
+        // whether the voters have agreed to the configuration.
         (old !== undefined || config.version < lastVersion(cluster)) &&
         !isChosen(cluster, config, members, recorded)
       return { name, config, isStray, voters: config === undefined ? [] : voterIds(config) }
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
   const committed = chosen.length === 1 ? chosen[0]?.config : undefined
-  // A stray leader always counts as a split. Other leaders count only if their quorums don't
-  // overlap. If they do overlap, one of the leaders can't commit anything, and we are merely seeing
-  // a change of leader.
+  // A leader whose configuration the voters haven't agreed to (`isStray`) always means that the
+  // ensemble has split. Otherwise, two leaders mean a split only if their quorums don't overlap. If
+  // the quorums overlap, one of the two can't commit anything, and we are merely seeing a change of
+  // leader.
   const isSplit = leaders.some(
     one => one.isStray || leaders.some(other => haveSeparateQuorums(one.voters, other.voters)),
   )
@@ -50,7 +52,10 @@ export function judgeLeaders(
   return { committed, split: isSplit || isHeard ? leaders : undefined }
 }
 
-/** Whether the recorded voters have agreed to `config`. */
+/**
+ * Checks whether `config` has been agreed to by the voters of `recorded`, the configuration that
+ * the operator last accepted.
+ */
 export function isChosen(
   { meta }: ZkCluster,
   config: Membership,
@@ -60,13 +65,15 @@ export function isChosen(
   if (recorded === undefined) return true
   const own = votersOf(recorded).filter(voter => !isOldMember(meta, voter))
   const [before, now] = [voterIds(recorded), voterIds(config)]
-  // Accept any configuration while none of the recorded voters is ours. That is the case in the
-  // stage Shadow of a migration, in which the old ensemble may change its members in any way.
+  // Accept any configuration if all recorded voters belong to the old ensemble. That is the case in
+  // Shadow, the stage of a migration in which the new members don't vote yet. The old ensemble may
+  // then change its members in any way.
   if (own.length === 0 || before.join() === now.join()) return true
-  // The operator changes one vote at a time, and records each change before it makes the next. So
-  // accept a reconfiguration whose quorums overlap with the recorded ones. The version shows
-  // whether there was a reconfiguration: it is then a transaction's zxid, whereas a version from a
-  // configuration file has 0 in the zxid's counter part.
+  // The operator adds or removes one voter at a time, and records each change before it makes the
+  // next. So accept a configuration that comes from a reconfig, if its quorums overlap with those
+  // of the recorded configuration. The version shows where a configuration comes from. After a
+  // reconfig, the version is a transaction's zxid, whose counter is above 0. A version from a
+  // configuration file has the counter 0.
   if (counterOf(config.version as Zxid) > 0 && !haveSeparateQuorums(before, now)) return true
   const following = own.filter(({ id }) => {
     const served = membershipIn(members.find(member => member.id === id)?.answer?.membership)

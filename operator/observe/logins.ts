@@ -1,5 +1,6 @@
 /**
- * Reads how pods use `spec.auth`, and how much of it the code in operator/applications has applied.
+ * Reads the state of `spec.auth`: how the pods use it, and how much of it has taken effect. The
+ * code in operator/applications applies its passwords and ACLs.
  */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
@@ -12,15 +13,18 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedLogins } from '../ports/observed.ts'
 import { type Login, storedLogins } from './stored-logins.ts'
 
-/** Reads how far a pod, or a StatefulSet's pod template, has got in the switch to passwords. */
+/**
+ * Returns the `AuthStage` of a pod or of a StatefulSet's pod template. The stage says who logs in
+ * with passwords, and how far the members have got in switching to them.
+ */
 export function readAuth(pod: unknown): AuthStage | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.auth)
   return AUTH_STAGES.find(each => each === said)
 }
 
 /**
- * Reads the state of the logins. It is undefined without `spec.auth`, and until the Secret has been
- * written for this ZkCluster.
+ * Reads the state of the logins from their Secret. Returns undefined if `spec.auth` isn't set, or
+ * if the Secret hasn't been written for this ZkCluster yet.
  */
 export async function observeLogins(
   kube: KubeApi,
@@ -44,8 +48,9 @@ export async function observeLogins(
 }
 
 /**
- * Finds the users whose ZkUser is gone. The user of a tenant is named `<namespace>/<name>`.
- * Namespaces that can't be read are skipped.
+ * Returns the names of the users whose ZkUser has been deleted. If a ZkUser is in another namespace
+ * than the cluster, its user is named `<namespace>/<name>`. Namespaces that can't be read are
+ * skipped.
  */
 async function deletedUsers(
   kube: KubeApi,

@@ -4,8 +4,8 @@ import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 
 /**
- * Reads from a pod or a pod template which member id the first pod (ordinal 0) of its StatefulSet
- * has. Returns NaN if the pod isn't a member.
+ * Returns the member id of the first pod (ordinal 0) in a StatefulSet. The id can be read from any
+ * of its pods, or from its pod template. Returns NaN if the pod isn't a member.
  */
 export function readFirstId(pod: unknown): number {
   const variables = listAt(pod, 'spec', 'containers').flatMap(each => listAt(each, 'env'))

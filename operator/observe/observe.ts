@@ -48,7 +48,11 @@ interface ObservePorts {
   readonly pki: Pki
 }
 
-/** The kinds for which the operator only needs the hash of the manifest that it last applied. */
+/**
+ * The kinds of simple objects that the operator applies. They are found by the cluster's label.
+ * Each object carries the hash of the manifest that was last applied to it. That hash shows whether
+ * the object is up to date.
+ */
 const APPLIED_KINDS = ['account', 'service', 'configMap', 'networkPolicy'] as const
 
 /**
@@ -138,7 +142,8 @@ export async function observe(
 }
 
 /**
- * Asks the voters what their disks hold, if an administrator may have to choose whose data to keep.
+ * Asks the voters to describe their disks, and adds the answers to `observed`. It asks only if an
+ * administrator may have to choose which voter's data to keep.
  */
 async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promise<Observed> {
   const isInDoubt =
@@ -181,15 +186,16 @@ function startListOf(map: LiveObject | undefined): string | undefined {
   return text === '' ? undefined : text
 }
 
-/** The first ConfigMap with one of these names. */
+/** Returns the first ConfigMap in `objects` whose name is in `named`. */
 function mapOf(objects: readonly LiveObject[], named: readonly string[]): LiveObject | undefined {
   return objects.find(({ kind, metadata }) => kind === 'ConfigMap' && named.includes(metadata.name))
 }
 
 /**
- * Returns the zoo.cfg that the voters' pod template uses. While the StatefulSet is being recreated,
- * or after a user has edited its template, returns the newest zoo.cfg that a voter's pod uses. Any
- * other choice would restart the voters.
+ * Returns the zoo.cfg that the voters currently use, because building on any other zoo.cfg would
+ * restart them. Normally it comes from the pod template of their StatefulSet. If the StatefulSet is
+ * being recreated, or a user has edited its template, the result is the newest zoo.cfg that a
+ * voter's pod uses.
  */
 function zooCfgOf(
   objects: readonly LiveObject[],
@@ -291,7 +297,10 @@ function nodeProblem(name: string, node: LiveObject | undefined): string | undef
   return isDown(node) ? `its node ${name} is not ready` : undefined
 }
 
-/** The address that is most likely to be reachable from outside. */
+/**
+ * Returns the node's address that is most likely to be reachable from outside the Kubernetes
+ * cluster.
+ */
 function addressOf(node: LiveObject | undefined): string | undefined {
   const addresses = listAt(node, 'status', 'addresses')
   for (const type of ['ExternalIP', 'ExternalDNS', 'InternalIP', 'Hostname']) {

@@ -1,4 +1,4 @@
-/** Converts pods to the planner's view. */
+/** Converts Kubernetes pods into the `ObservedPod` values that the planner uses. */
 
 import type { Json } from '../api/crd.ts'
 import { CONTAINER } from '../api/limits.ts'
@@ -14,8 +14,8 @@ import { readAuth } from './logins.ts'
 import { readClientTls, readKerberos, readMemberTls } from './tls.ts'
 
 /**
- * Reads a pod, except for the fields that come from its member or its node. Returns undefined if
- * the pod belongs to no known StatefulSet.
+ * Converts a pod to an `ObservedPod`, without the fields that require asking its member or reading
+ * its node. Returns undefined if the pod belongs to no known StatefulSet.
  */
 export function readPod(
   object: LiveObject,
@@ -96,7 +96,10 @@ export function readSetup(pod: unknown): PodSetup {
   }
 }
 
-/** Why a pod does not run: the scheduler's message, a container's reason, or its last message. */
+/**
+ * Returns why a pod isn't running, or undefined if no problem is known. The text is the scheduler's
+ * message, or a container's failure reason and last message.
+ */
 export function podProblem(object: LiveObject): string | undefined {
   const isReady = conditionOf(object, 'Ready')?.['status'] === 'True'
   const scheduled = conditionOf(object, 'PodScheduled')

@@ -1,4 +1,7 @@
-/** Reads the StatefulSet whose claims a cluster is about to adopt, while that still exists. */
+/**
+ * When a cluster is about to adopt the PVCs of another StatefulSet, this module reads that
+ * StatefulSet while it still exists.
+ */
 
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'

@@ -1,5 +1,5 @@
 /**
- * Finds the pods that a ResourceQuota has no room for. Events aren't a reliable source, because
+ * Finds the pods that a ResourceQuota has no room for. Kubernetes events don't show this reliably:
  * after 25 events about a StatefulSet, Kubernetes records only one every five minutes.
  */
 import { unless } from '../../lib/kubernetes/errors.ts'
@@ -22,8 +22,9 @@ export async function quotaRefusals(
   const quotas = (await unless('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
   const [excess] = quotas.flatMap(quota => excessOf(quota, objectAt(set, 'spec', 'template')))
   if (excess === undefined) return []
-  // Read the pods after the quotas. A quota already counts a pod that has just been created, and an
-  // older list of pods would show that pod as missing.
+  // List the pods after the quotas. A quota counts a pod as soon as it is created. If the pod list
+  // were older, a new pod could fill the quota and still look missing, and would be reported as
+  // rejected.
   const labels = objectAt(set, 'spec', 'selector', 'matchLabels')
   const selector = Object.keys(labels).map(key => `${key}=${textAt(labels, key)}`)
   const pods = await kube.list(KINDS.pod, namespace, selector.join())
@@ -33,9 +34,10 @@ export async function quotaRefusals(
 }
 
 /**
- * Describes the quota's limits that one more pod would certainly exceed. Two cases can't be decided
- * here, and are detected only through events: a pod may need more than its containers request, and
- * a quota with scopes may not apply to the pod.
+ * Describes the quota's limits that one more pod would certainly exceed. Some refusals can't be
+ * predicted here, and are detected only through Kubernetes events. First, a pod may need more than
+ * its containers request. Second, quotas with scopes are skipped, because they may not apply to the
+ * pod.
  */
 export function excessOf(quota: LiveObject, template: unknown): readonly string[] {
   const selectors = listAt(quota, 'spec', 'scopeSelector', 'matchExpressions')

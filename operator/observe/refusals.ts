@@ -19,12 +19,16 @@ import { quotaRefusals } from './quotas.ts'
 const MESSAGE_MAX = 1000
 
 /**
- * Matches events such as `create Pod zk-0 in StatefulSet zk failed error: ...`, which may name a
- * claim before the pod. Newer versions of Kubernetes start the message with a capital letter.
+ * Matches event messages such as `create Pod zk-0 in StatefulSet zk failed error: ...`. A message
+ * may name a PVC (`Claim`) before the pod. Newer versions of Kubernetes start the message with a
+ * capital letter.
  */
 const MESSAGE = /^[Cc]reate (Claim \S+ )?Pod (\S+) in StatefulSet \S+ (failed error: |success)/
 
-/** Returns why each pod couldn't be created, by pod name. Only a pod's newest event counts. */
+/**
+ * Returns why each pod couldn't be created, keyed by pod name. Only the newest event about each pod
+ * is considered.
+ */
 export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, string> {
   const newest = new Map<string, { readonly atMs: number; readonly refusal: string | undefined }>()
   for (const event of events) {
@@ -33,7 +37,7 @@ export function refusedPods(events: readonly LiveObject[]): ReadonlyMap<string, 
     if (match === null) continue
     const [all, claim, pod = '', outcome] = match
     const isRefusal = outcome !== 'success'
-    // Skip events about a claim that was created successfully, because they don't tell whether the
+    // Skip events that report the successful creation of a PVC, because they don't say whether the
     // pod was created too.
     if (!isRefusal && claim !== undefined) continue
     const refusal = isRefusal ? message.slice(all.length).slice(0, MESSAGE_MAX) : undefined
@@ -131,8 +135,8 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
 }
 
 /**
- * Adds the warnings about a pod and its claims to the pod's `problem`. The claims come first,
- * because their warnings say more than the scheduler's message about a missing volume.
+ * Adds the warnings about a pod and its PVCs to the pod's `problem`. The warnings about PVCs come
+ * first, because they say more than the scheduler's message about a missing volume.
  */
 export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
   const problems = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {

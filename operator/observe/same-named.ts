@@ -9,8 +9,9 @@ import type { Observed, ObservedObject } from '../ports/observed.ts'
 import { readObject } from './stateful-sets.ts'
 
 /**
- * Looks up by name each object in `needed` that the observation lacks. `needed` has the keys of all
- * objects that the cluster needs, so a settled cluster causes no requests.
+ * Fetches the objects that the cluster needs (`needed`), but that are missing from `observed`.
+ * `observed` contains only objects that the operator found by listing the cluster's label. If
+ * nothing is missing, no request is sent.
  */
 export async function observeSameNamed(
   kube: KubeApi,
@@ -22,8 +23,9 @@ export async function observeSameNamed(
   const found = await Promise.all(unseen.map(key => kube.get(key)))
   const sameNamed = new Map<string, ObservedObject>()
   for (const object of found) {
-    // An object with the cluster's label is our own. It was created after the lists were read, or
-    // by the StatefulSet.
+    // Skip an object that has the cluster's label, because it belongs to this cluster. It can be
+    // missing from `observed` for two reasons: it was created after the operator had listed the
+    // objects, or the StatefulSet created it.
     if (object === undefined || object.metadata.labels?.[Label.cluster] === name) continue
     sameNamed.set(shortKey(keyOf(object)), readObject(object))
   }

@@ -5,9 +5,9 @@ import { parseQuantity } from '../api/quantity.ts'
 import type { ObservedClaim, ObservedStatefulSet } from '../ports/observed.ts'
 
 /**
- * Fills in omitted sizes from the existing volumes, so that a default never makes a volume grow,
- * which couldn't be undone. The size comes from the StatefulSet, or from the smallest claim while
- * the StatefulSet is being recreated.
+ * Fills in the sizes that the spec omits with those of the existing volumes. Otherwise a default
+ * size could make a volume grow, which can't be undone. The size comes from the StatefulSet, or
+ * from the smallest PVC while the StatefulSet is being recreated.
  */
 export function withSizes(
   cluster: ZkCluster,

@@ -1,4 +1,7 @@
-/** Converts StatefulSets, claims and other objects to the planner's view. */
+/**
+ * Converts StatefulSets, PersistentVolumeClaims and other Kubernetes objects to the `Observed…`
+ * types that the planner reads.
+ */
 
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import { type Labels, shortKey } from '../api/manifest.ts'
@@ -36,8 +39,8 @@ export function readObject(object: LiveObject): ObservedObject {
 }
 
 /**
- * Reads the labels whose keys the object's annotation lists. If such a label has been removed, its
- * value is returned as ''.
+ * Reads the labels that came from `spec.labels`. An annotation on the object lists their keys. If a
+ * listed label has been removed, its value is returned as ''.
  */
 function readGivenLabels(object: LiveObject): { readonly givenLabels?: Labels } {
   const keys = annotationOf(object, Annotation.givenLabels)?.split(',')
@@ -51,8 +54,9 @@ function templateLabels(template: unknown): Labels | undefined {
 }
 
 /**
- * Whether another client has edited an object, judging by its generation. Comparing specs wouldn't
- * work, because the API server adds defaults and rewrites fields.
+ * Checks whether someone other than the operator has edited an object, by comparing its
+ * `metadata.generation` with the one in an annotation. Comparing specs wouldn't work, because the
+ * API server adds defaults and rewrites fields.
  */
 function isEdited(object: LiveObject): boolean | undefined {
   if (!COUNTED_KINDS.includes(object.kind)) return false
@@ -154,13 +158,14 @@ export function readClaim(
 const SOURCES = ['volumeName', 'dataSource', 'dataSourceRef'] as const
 
 /**
- * Returns `adopted` if a claim's data comes from outside the cluster.
+ * Returns `adopted` if a PVC's data comes from outside the cluster.
  *
- * Every claim that was created for a ZkCluster has a voter's role label. A claim without that label
- * was created elsewhere, and a user has added the cluster's label to it. Its data must be kept, so
- * members with empty disks must not be allowed to vote and overrule it. Such a claim may stay
- * unbound until its pod has a node, so it counts as adopted as soon as it names a volume or a data
- * source.
+ * Every PVC that was created for a ZkCluster has a voter's role label. A PVC without that label was
+ * created elsewhere, and a user has added the cluster's label to it. Its data must be kept, so
+ * members with empty disks must not outvote the member that uses it.
+ *
+ * Such a PVC may stay unbound until its pod is scheduled. So it also counts as adopted while it is
+ * unbound, if it names a volume or a data source.
  */
 function originOf(object: LiveObject): string | undefined {
   if (object.metadata.labels?.[Label.role] !== undefined) return undefined

@@ -10,7 +10,7 @@ export interface Login {
   readonly uid: string
   readonly name: string
   readonly password: string
-  /** The revision of the logins in which this password first appeared. */
+  /** The value of `Logins.revision` at which this password first appeared. */
   readonly since: number
   readonly previous?: string | undefined
   /** The user's subtrees, separated by commas. Absent if the user isn't confined. */

@@ -15,8 +15,8 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod } from '../ports/observed.ts'
 
 /**
- * Reads TLS between members from a pod or a set's template. Returns undefined if they use
- * plaintext.
+ * Reads the settings for TLS between members from a pod or from a StatefulSet's pod template.
+ * Returns undefined if the members use plaintext.
  */
 export function readMemberTls(pod: unknown): MemberTls | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.memberTls)
@@ -26,8 +26,8 @@ export function readMemberTls(pod: unknown): MemberTls | undefined {
 }
 
 /**
- * Reads the clients' TLS from a pod or a set's template. Returns undefined if there is no TLS port
- * for clients.
+ * Reads the TLS settings for clients from a pod or from a StatefulSet's pod template. Returns
+ * undefined if there is no TLS port for clients.
  */
 export function readClientTls(pod: unknown): ClientTls | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.clientTls)
@@ -39,8 +39,8 @@ export function readClientTls(pod: unknown): ClientTls | undefined {
 }
 
 /**
- * Reads Kerberos from a pod or a set's template. Returns undefined if it has no keytab from the
- * operator.
+ * Reads the Kerberos settings from a pod or from a StatefulSet's pod template. Returns undefined if
+ * the operator hasn't given the pod a keytab.
  */
 export function readKerberos(pod: unknown): KerberosSetup | undefined {
   const krb5Conf = textAt(pod, 'metadata', 'annotations', Annotation.krb5Conf)
@@ -58,8 +58,8 @@ function secretOf(pod: unknown, volume: string): string | undefined {
 }
 
 /**
- * The keys of each Secret that the spec names or members use, by name. Missing
- * Secrets are left out.
+ * Returns a map from the name of each Secret to its keys. It covers the TLS and Kerberos Secrets
+ * that the spec names or that members use. Missing Secrets are left out.
  */
 export async function observeSecrets(
   kube: KubeApi,

@@ -14,7 +14,7 @@ import { isClosing, isDown } from './closing.ts'
 import { priorityOf } from './pods.ts'
 import { observeVolumeTies, strandedText } from './volume-ties.ts'
 
-/** Adds `unscheduled` to the voters that the scheduler has found no node for. */
+/** Sets the field `unscheduled` on each voter pod for which the scheduler has found no node. */
 export async function withUnscheduled(
   kube: KubeApi,
   observed: Observed,
@@ -41,7 +41,7 @@ async function observeVoter(
   const ties = await unless('Forbidden', observeVolumeTies(kube, claims))
   const stranded = ties?.find(tie => tie.stranded !== undefined)?.stranded
   const nodes = await unless('Forbidden', nodesOfOtherPods(kube, observed))
-  // Without the permission to read volumes and nodes, no node is known to be usable.
+  // If the operator isn't allowed to read volumes or nodes, it treats no node as usable.
   const usable = (nodes ?? []).filter(
     node => ties?.every(({ terms }) => matchesNode(terms, node.metadata)) && admits(node, pod),
   )

@@ -14,10 +14,13 @@ import { isDown } from './closing.ts'
 /** A volume that no ready node can mount. */
 interface StrandedVolume {
   readonly claim: string
-  /** The label of the nodes that could mount the volume, and its allowed values. */
+  /** The volume can be mounted only on nodes whose label `key` has one of the `values`. */
   readonly key: string
   readonly values: readonly string[]
-  /** Whether such nodes still exist, although none of them is ready. */
+  /**
+   * Whether any node with a matching label still exists. Any such node isn't ready, or the volume
+   * wouldn't be stranded.
+   */
   readonly hasNodes: boolean
 }
 
@@ -66,7 +69,8 @@ function termsOf(volume: LiveObject | undefined): readonly Json[] {
 
 /**
  * Describes the volume if no ready node can mount it. A Kubernetes cluster may have thousands of
- * nodes, so this lists only those with the label that the volume requires, such as its zone.
+ * nodes, so this function fetches only the nodes that have a label which the volume requires, such
+ * as its zone.
  */
 async function findStranded(
   kube: KubeApi,
@@ -85,8 +89,8 @@ async function findStranded(
 }
 
 /**
- * Picks the most specific requirement of a node selector term. One that names a node is preferred,
- * then one that names a zone, then any other.
+ * Returns the most specific requirement of a node selector term. It prefers a requirement that
+ * names a node, then one that names a zone, then any other.
  */
 function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefined {
   const all = listAt(term, 'matchExpressions')
@@ -102,8 +106,8 @@ function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefin
 
 /**
  * Explains why a voter's volume can't be mounted, and what to do. The caller puts the voter's name
- * and a colon in front. If there is no leader, the volume may hold writes that the other members
- * lack, so the text doesn't suggest deleting it.
+ * and a colon in front of the text. The text suggests deleting the volume only if there is a
+ * leader. Without a leader, the volume may hold writes that the other members lack.
  */
 export function strandedText(
   volume: StrandedVolume,

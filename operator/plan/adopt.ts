@@ -1,7 +1,7 @@
 /**
- * Starts a cluster on the existing claims of an Apache ensemble (`spec.adoptFrom`). The ZkCluster
- * may be created while the old ensemble still serves, so that mistakes are reported before the user
- * stops the old ensemble.
+ * Starts a cluster on the existing PersistentVolumeClaims of an Apache ensemble (`spec.adoptFrom`).
+ * The user may create the ZkCluster while the old ensemble is still serving. That way, mistakes are
+ * reported before the old ensemble is stopped.
  */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
@@ -19,8 +19,9 @@ import type { World } from './world.ts'
 import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
 
 /**
- * Whether the cluster has yet to adopt its claims, which means that no member has started and no
- * claim comes from a ZkCluster. A cluster that is being restored has no claims to adopt.
+ * Checks whether the cluster has yet to adopt its PersistentVolumeClaims. That is the case if no
+ * member has started, and no ZkCluster has used any of the claims. A cluster that is being restored
+ * has no claims to adopt.
  */
 function isAboutToAdopt(observed: Observed): boolean {
   const { cluster, claims, startList } = observed
@@ -42,9 +43,9 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
 }
 
 /**
- * Returns the names under which to look for the old ensemble's pods and claims. It also names
- * claims with ordinals beyond `spec.voters`, because finding one of those shows that the old
- * ensemble had more servers than the spec asks for.
+ * Returns the keys under which to look for the old ensemble's pods and PersistentVolumeClaims. The
+ * keys include claims with ordinals beyond `spec.voters`. If such a claim exists, the old ensemble
+ * had more servers than the spec asks for.
  */
 export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
@@ -123,9 +124,10 @@ function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string |
 const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
 
 /**
- * Reports a claim whose ordinal is too high for the number of voters in the spec. Adopting the
- * wrong set of disks is dangerous: with too few disks, or with the stale disk of a former server,
- * the members could form a quorum that lacks some writes.
+ * Reports a PersistentVolumeClaim whose ordinal is too high for the number of voters in the spec.
+ * Either the spec has too few voters, or the claim is left over from a server that was removed.
+ * Adopting the wrong set of disks is dangerous, because the members could form a quorum that lacks
+ * some writes.
  */
 function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
   const { voters } = cluster.spec
@@ -170,9 +172,10 @@ function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
 }
 
 /**
- * Waits until the old ensemble has stopped. The step is a wait rather than a refusal, so that the
- * operator checks often and continues soon after the old ensemble is gone. `needed` identifies all
- * objects that this cluster needs.
+ * Waits until the objects of the old ensemble are gone. While they exist, this function returns a
+ * `wait` step rather than a refusal. A `wait` step makes the operator check more often, so it
+ * continues soon after the objects are deleted. `needed` has the keys of all objects that this
+ * cluster needs.
  */
 export function awaitOldEnsemble(
   observed: Observed,

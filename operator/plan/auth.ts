@@ -18,9 +18,9 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
 }
 
 /**
- * Returns the stage of the switch to passwords (`spec.auth`) that new pods should use. A pod can't
- * start without the Secret that holds the logins, so the stage doesn't advance until that Secret
- * exists.
+ * Returns the value of `AUTH_STAGES` that new pods should use. A cluster passes through these
+ * stages when it switches to passwords (`spec.auth`). A pod can't start without the Secret that
+ * holds the logins, so the stage doesn't advance until that Secret exists.
  */
 export function authOf(observed: Observed): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec

@@ -1,8 +1,9 @@
 /**
  * Decides when a pool of observers grows or shrinks. The autoscaler keeps all its state in
  * `status.autoscaling`. It first records a scaling step there, together with the pool's
- * `metadata.generation`, and the next reconciliation carries the step out. Scaling the pool changes
- * its generation, so the step happens exactly once, even if the operator restarts in between.
+ * `metadata.generation`. The next reconciliation carries the step out, but only if the generation
+ * is still the same. Scaling the pool changes its generation, so the step happens exactly once,
+ * even if the operator restarts in between.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -38,9 +39,10 @@ const MESSAGES = {
 } as const
 
 /**
- * The message for a pool that is overloaded but already has its maximum size. At first it comes
- * with the reason `HighLoad`. The reason `AtMaximum` causes a warning, which a short peak doesn't
- * deserve.
+ * The message for a pool that is overloaded but already has its maximum size. At first, the status
+ * shows this message with the reason `HighLoad`. The reason changes to `AtMaximum` only after the
+ * load has been high for a while, because `AtMaximum` raises a warning, and a short peak doesn't
+ * deserve one.
  */
 const HIGH_LOAD_AT_MAXIMUM = 'The load is above the target, but the pool has reached maxReplicas.'
 
@@ -59,8 +61,9 @@ interface Situation {
 }
 
 /**
- * The autoscaler's decision. The timers `highSince` and `lowSince` are reset unless the decision
- * includes them. `lastStep` and `baseline` keep their values unless the decision sets them.
+ * The autoscaler's decision, which updates `status.autoscaling`. If the decision omits `highSince`
+ * or `lowSince`, that timer is reset. If it omits `lastStep` or `baseline`, that field keeps its
+ * value.
  */
 interface Decision extends Pick<AutoscalingStatus, 'highSince' | 'lowSince' | 'lastStep'> {
   readonly reason: keyof typeof MESSAGES
@@ -113,7 +116,7 @@ export function autoscalingStatus(
   }
 }
 
-/** Returns how soon the next reconciliation must run for the sake of this pool's autoscaler. */
+/** Returns the time after which this pool's autoscaler needs the next reconciliation. */
 export function nextLookMs(observed: Observed, pool: ZkObservers): number {
   const status = autoscalingStatus(observed, pool)
   if (status === undefined || status.reason === 'Inactive') return Number.POSITIVE_INFINITY
@@ -131,23 +134,25 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
     return { reason: 'Settling' }
   }
   const now = pool.spec.replicas
-  // Unlike load and latency, the number of connections is an exact count. So the pool can scale for
-  // it at once, and needn't check later whether scaling helped.
+  // Unlike load and latency, the number of connections is an exact count. So if there are too many
+  // connections, the pool grows at once, and the autoscaler doesn't check later whether that
+  // helped.
   const counted = needs.find(need => need.target === 'connections')
   if (counted !== undefined && clamp(counted.replicas, limits) > now) {
     return step(situation, clamp(counted.replicas, limits), counted)
   }
   if (observed.cluster.status.room?.limits !== undefined) return { reason: 'Settling' }
   const isTooLarge = clamp(largest.replicas, limits) < now
-  // Keep pending pods for as long as the load needs them, because a node autoscaler adds nodes when
-  // it sees pending pods.
+  // Some pods may be pending because no Kubernetes node has room for them. Keep them while the load
+  // calls for them, because a node autoscaler adds nodes when it sees pending pods.
   const lacksRoom = waitingForRoom(observed, names.pool(pool.meta.name)).length > 0
   if (lacksRoom && !isTooLarge) return { reason: 'NoRoom' }
   if (areClientsMoving(situation)) return { reason: 'Settling' }
   if (largest.replicas > now) return grow(situation, largest)
   const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
   // The effect of the last scaling step can't be judged until the new observers serve clients.
-  // Until then, keep `baseline`, the measurements from before that step.
+  // Return early until then, so that the status keeps the measurements from before that step
+  // (`baseline`).
   if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
@@ -170,8 +175,8 @@ function areClientsMoving({ observed, group }: Situation): boolean {
 function grow(situation: Situation, need: Need): Decision {
   const { observed, pool, limits, group } = situation
   const { replicas: now } = pool.spec
-  // Wait for observers that are starting, but not for those that have a problem. Otherwise a stuck
-  // observer of another pool would keep this pool from growing.
+  // Wait for observers that are starting, in any pool that shares the load. Don't wait for those
+  // that have a problem, or a stuck observer of another pool would keep this pool from growing.
   const isStarting = group.pods.some(
     pod => !pod.isVoter && !pod.isReady && pod.problem === undefined,
   )
@@ -195,8 +200,9 @@ function grow(situation: Situation, need: Need): Decision {
 
 function shrink(situation: Situation, need: Need): Decision {
   const { observed, pool, limits, group } = situation
-  // Don't shrink unless all running members answer, because a silent one may be the busiest.
-  // Observers that are waiting for a node don't count, because they have no clients.
+  // Don't shrink the pool unless all running members answer, because a member that doesn't answer
+  // may be the busiest. Ignore observers that are waiting for a Kubernetes node, because they have
+  // no clients.
   const running = (isOnDemand(pool) ? group.pods : podsOf(group, pool)).filter(
     pod => pod.isVoter || pod.address !== undefined,
   )
@@ -210,8 +216,8 @@ function shrink(situation: Situation, need: Need): Decision {
 }
 
 function step({ observed, pool, group }: Situation, to: number, { why }: Need): Decision {
-  // If several pools scale on the same load, they would all react to it at once. So only the pool
-  // whose name sorts first takes a scaling step.
+  // Several pools may scale on the same load, and they shouldn't all react to it at once. So this
+  // pool waits if a pool whose name sorts earlier is about to scale.
   const earlier = group.pools.slice(0, Math.max(0, group.pools.indexOf(pool))).filter(isOnDemand)
   const isStepping = (other: ZkObservers): boolean =>
     autoscalingStatus(observed, other)?.lastStep !== other.status.autoscaling?.lastStep

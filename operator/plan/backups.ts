@@ -34,8 +34,9 @@ function own(
 }
 
 /**
- * Restores a backup. A Job fills the data claim of the first voter, before any member or Service
- * exists. The ensemble then begins with that voter alone, as after the restore of a VolumeSnapshot.
+ * Restores a backup. Before any member or Service exists, a Job writes the backup to the data PVC
+ * of the first voter. The ensemble then starts with that voter alone, as it does after the restore
+ * of a VolumeSnapshot.
  */
 export const restoreBackup: Rule = ({ observed, desired }) => {
   const { cluster, claims, backups } = observed
@@ -51,7 +52,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
   if (old !== undefined) {
-    // Claims that an earlier cluster left behind hold newer data than any backup, so they are used
+    // PVCs that were left by an earlier cluster hold newer data than any backup, so they are used
     // instead of the backup.
     const isMeant =
       restore === undefined ||
@@ -101,10 +102,10 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Removes a finished restore Job whose pod is kept running by a service mesh's sidecar. That pod
- * keeps the volume attached, and the first voter may need the volume on another node. The Job is
- * the only record of the restore until the ensemble's ConfigMap and the status exist, so it isn't
- * removed before that.
+ * Removes a finished restore Job if a service mesh's sidecar keeps the Job's pod running. The pod
+ * keeps the restored volume attached to its node, but the first voter may need that volume on
+ * another node. The Job is removed only after the ensemble's ConfigMap and `status.restore` exist,
+ * because until then the Job is the only record of the restore.
  */
 export const endLingeringRestore: Rule = ({ observed }) => {
   const { cluster, backups } = observed
@@ -146,8 +147,8 @@ function provenImage({ observed, desired }: World): string | undefined {
 }
 
 /**
- * Starts the archiver once the ensemble exists. Until then, the operator may discard the ensemble
- * and start again, and such an attempt must not be archived.
+ * Starts the archiver once the ensemble exists. Before that, the operator may still discard a first
+ * attempt to form the ensemble, and the data of such an attempt must not be archived.
  */
 export const archiver: Rule = world => {
   const { observed, desired } = world

@@ -69,8 +69,8 @@ function reasonToReplace(
   secret: CertificateSecret,
   certificate: Certificate,
 ): string | undefined {
-  // A restored copy of a cluster needs its own CA, or its members and the original's could join
-  // each other.
+  // A cluster that was restored as a copy of another needs its own CA. With a shared CA, the
+  // members of one cluster could join the other.
   if (secret.domain !== memberDomain(desired.input)) return 'the old one is from another ensemble'
   const { rotatedAt = secret.rotatedAt } = observed.cluster.spec.tls?.members ?? {}
   if (rotatedAt !== secret.rotatedAt) return 'tls.members.rotatedAt has changed'
@@ -97,7 +97,7 @@ function newAuthority({ observed, desired }: World, why: string): Step {
   }
 }
 
-/** Adopts a Secret that has no owner, which is how backup tools restore Secrets. */
+/** Adopts a Secret that has no owner. Backup tools restore Secrets without their owner. */
 function adopt(secret: CertificateSecret | undefined): Step | undefined {
   if (secret === undefined || secret.controllerUid !== undefined) return undefined
   return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
@@ -120,8 +120,9 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
     member: { host: `*.${domain}`, issuer: ca },
   }
   const { certificate, issuer, trusted = [] } = members ?? {}
-  // If the current certificate is unusable, no member can connect anyway. So issue a certificate
-  // from the new CA right away, instead of changing the CA in three steps.
+  // If the members' current certificate is unusable, they can't connect to each other anyway. So
+  // issue a certificate from the new CA right away, and skip the three steps that are described at
+  // the top of this file.
   if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
     return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
   }

@@ -1,4 +1,7 @@
-/** Applies the spec's StorageClass, annotations and labels to the claims or their templates. */
+/**
+ * Applies the spec's StorageClass, annotations and labels to the PVCs, or to the StatefulSet's
+ * claim templates.
+ */
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import { canonical } from '../api/manifest.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -14,7 +17,9 @@ import {
   wantedClasses,
 } from './world.ts'
 
-/** Applies the spec's annotations to the claims, and keeps those that other tools have written. */
+/**
+ * Applies the spec's annotations to the PVCs. Annotations that other tools have written are kept.
+ */
 export const annotateClaims: Rule = ({ observed }) => {
   const wanted = claimedVolumes(observed.cluster.spec)[0]?.annotations
   for (const claim of observed.claims) {
@@ -28,18 +33,20 @@ export const annotateClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Annotates the claims that must be replaced by claims of another StorageClass. Voters move only if
- * the user has changed the class in the spec, so a reused or adopted claim that merely has another
- * class stays as it is. The operator sees such a change by comparing the spec with the claim
- * templates. Those templates will be replaced, so it records the change on the claims.
+ * Annotates the PVCs that must be replaced by PVCs of another StorageClass. A PVC is replaced only
+ * if the user has changed the class in the spec. A reused or adopted PVC that merely has another
+ * class stays as it is. The operator detects the user's change by comparing the spec with the
+ * StatefulSet's claim templates. That difference disappears when the templates are updated, so this
+ * rule first records it on the PVCs.
  */
 export const markMoves: Rule = ({ observed }) => {
   if (!isTemplateOld(observed, 'storageClassName')) return undefined
   for (const claim of observed.claims) {
     const isDue = claimsOf(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
     if (!isDue || isMoving(observed, claim)) continue
-    // Keep the classes that the annotation already lists. During a move, the user may change the
-    // spec again, and then change it back to the class that the claim templates have.
+    // Add to the classes in the annotation instead of replacing them. The user may change the class
+    // again while PVCs are being replaced, and then change it back to the class in the claim
+    // templates. This rule wouldn't run then, so the earlier entry must still be there.
     const marks = [claim.annotations?.[Annotation.movesTo] ?? [], wantedClasses(observed)].flat()
     const message = `claim ${claim.name} will be replaced: the StorageClass has changed`
     const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, message)
@@ -54,8 +61,8 @@ function hasOtherClass({ cluster }: Observed, claim: ObservedClaim): boolean {
 }
 
 /**
- * Returns the change of a claim's annotations, or undefined if it already has them or is being
- * deleted.
+ * Returns the step that sets these annotations on a PVC. Returns undefined if the PVC already has
+ * them or is being deleted.
  */
 function annotating(
   claim: ObservedClaim,
@@ -71,10 +78,10 @@ function annotating(
 }
 
 /**
- * Recreates the StatefulSet with new claim templates, because those are immutable. The rule doesn't
- * wait for a new voter to start, because the StorageClass in the old template may be what keeps
- * that voter from starting. If the API server refuses a value on an existing claim, the value isn't
- * put into the templates either.
+ * Recreates the StatefulSet with new claim templates, because claim templates are immutable. This
+ * rule doesn't wait for a new voter to start, because the StorageClass in the old template may be
+ * the reason why that voter can't start. It does wait until the existing PVCs have their new
+ * annotations. That way, an annotation that the API server refuses never gets into the templates.
  */
 export const renewClaimTemplates: Rule = world => {
   const { observed, desired, gate } = world
@@ -93,8 +100,8 @@ export const renewClaimTemplates: Rule = world => {
 }
 
 /**
- * Whether the claim templates differ from the spec in `field`. Without `field`, it compares all
- * fields except the size.
+ * Checks whether the StatefulSet's claim templates differ from the spec in `field`. If `field` is
+ * omitted, all fields except the size are compared.
  */
 export function isTemplateOld(observed: Observed, field?: keyof ClaimSettings): boolean {
   const all = ['storageClassName', 'annotations', 'givenLabels'] as const

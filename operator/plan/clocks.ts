@@ -10,9 +10,9 @@ import type { Observed, ObservedPod } from '../ports/observed.ts'
 const CLOCKS_DIFFER_MS = 60_000
 
 /**
- * Whether a pod changed its state less than `update.minReadySeconds` ago. The result is false if
- * its node's clock is far ahead of the operator's, because waiting for the operator's clock to
- * catch up might take forever.
+ * Whether a pod changed its state less than `update.minReadySeconds` ago. Returns false if the
+ * clock of the pod's node is far ahead of the operator's clock. Otherwise the pod would count as
+ * fresh until the operator's clock had caught up, which might take forever.
  */
 export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod): boolean {
   const forMs = nowMs - changedMs
@@ -20,9 +20,9 @@ export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod
 }
 
 /**
- * Returns how long the canary, the first pod with a new template, has been ready. If the clock of
- * the pod's node is too far ahead, the pod's timestamps are useless. The result is then the time
- * since the operator first saw outdated pods, which is slightly longer.
+ * Returns how long the canary has been ready. The canary is the first pod with a new template. If
+ * the clock of its node is too far ahead, the pod's timestamps are useless. This function then
+ * returns the time since the rolling update began, which slightly overestimates the real value.
  */
 export function canaryMs(observed: Observed, { changedMs }: ObservedPod): number {
   const { nowMs } = observed
@@ -43,9 +43,9 @@ export function ageMs({ nowMs }: Observed, condition: Condition | undefined): nu
 }
 
 /**
- * Returns how much time has passed since `time`, which comes from a status. The result is never
- * negative: an operator with a different clock may have written a time far in the future, and then
- * the distance to that time is returned.
+ * Returns how much time has passed since `time`, a timestamp from a resource's status. The
+ * timestamp may be far in the future if an operator with a different clock wrote it. In that case,
+ * this function returns the time until `time`, so the result is never negative.
  */
 export function elapsedMs({ nowMs }: Observed, time: string): number {
   return Math.abs(nowMs - (parseTime(time) ?? 0))

@@ -74,8 +74,9 @@ export interface StepFailure {
 const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
 
 /**
- * Returns the message for a settled ensemble. With `update.strategy: OnDelete`, an ensemble can be
- * settled although some members still run an outdated pod template.
+ * Returns the status message for an ensemble in which the operator has nothing left to do. With
+ * `update.strategy: OnDelete`, some members may still run an outdated pod template, and the message
+ * then names them.
  */
 export function settledText(observed: Observed): string {
   if (isStopped(observed)) return STOPPED_TEXT
@@ -85,7 +86,10 @@ export function settledText(observed: Observed): string {
     : `members restart with the new configuration when you delete their pods: ${names(stale)}`
 }
 
-/** All conditions of a ZkCluster, in the order in which they are written. */
+/**
+ * The function that evaluates each condition of a ZkCluster. The conditions are written to the
+ * status in this order.
+ */
 const QUESTIONS: Readonly<Record<string, Question>> = {
   Ready: (observed, { step, gate }) => {
     const isPaused = step.step === 'refused' && step.reason === 'Paused'
@@ -259,7 +263,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
     if (split !== undefined) return yes('TwoEnsembles', split)
-    // Report a missing Secret at once, even during another change.
+    // Report a missing Secret at once, even while the operator is busy with another change.
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return yes('SecretMissing', secret)
     if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.message)
@@ -321,8 +325,9 @@ function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): b
 }
 
 /**
- * Whether the cluster has been unready for longer than the progress deadline. Waiting that long
- * keeps one missed answer from a member from being reported as a problem.
+ * Checks whether the cluster has been unready for longer than
+ * `spec.update.progressDeadlineSeconds`. Callers wait that long so that they don't report a problem
+ * when a member fails to answer just once.
  */
 function isUnreadyForLong(observed: Observed): boolean {
   const ready = lastCondition(observed, 'Ready')
@@ -352,7 +357,10 @@ function noLeader(observed: Observed): Finding {
   return no(isLong ? 'NoLeader' : 'Electing', text)
 }
 
-/** Describes which voters are missing, the zxids of the others, and how many disks exist. */
+/**
+ * Describes each voter: its role and zxid, or that it doesn't answer. The text also says how many
+ * PersistentVolumeClaims for data exist.
+ */
 function membersText(observed: Observed): string {
   const pods = voterPods(observed).map(pod => {
     const { answer } = pod
@@ -370,7 +378,10 @@ function membersText(observed: Observed): string {
   ].join('; ')
 }
 
-/** Converts findings to conditions. `before` supplies the time of the last change. */
+/**
+ * Converts findings to Kubernetes conditions. A condition whose status is the same as in `before`
+ * keeps its `lastTransitionTime`.
+ */
 export function conditions(
   findings: ReadonlyMap<string, Finding>,
   before: readonly Condition[],
@@ -411,9 +422,9 @@ export function findings(
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
-    // A skipped step may keep failing for a long time, and its error must not hide other problems.
-    // So append the error to the message of any other problem. Do the same if the ensemble has
-    // split, because a split is always reported first.
+    // Normally the step's error replaces the message of the condition Degraded. In two cases it is
+    // appended to an existing problem instead. A skipped step may keep failing for a long time, so
+    // its error must not hide other problems. And a split of the ensemble is always reported first.
     const isSecondary = failure.isSkipped === true || observed.split !== undefined
     const other = isSecondary ? found.get('Degraded') : undefined
     found.set(

@@ -28,8 +28,9 @@ import {
 } from './world.ts'
 
 /**
- * Does nothing for a cluster that is being deleted. Kubernetes deletes the objects that it owns,
- * and claims follow their retention policy.
+ * Stops all further planning for a cluster that is being deleted. Kubernetes deletes the objects
+ * that the cluster owns. The PersistentVolumeClaims are kept or deleted according to their
+ * retention policy.
  */
 export const deleting: Rule = ({ observed }) =>
   observed.cluster.meta.isDeleting ? wait('Deleting', 'the cluster is being deleted') : undefined
@@ -47,8 +48,9 @@ export const credentials: Rule = ({ observed }) =>
       }
 
 /**
- * Creates the objects that members need. Before the first member starts, it also creates
- * `desired.extras`, which the rule `extras` updates from then on.
+ * Creates the objects that members need. Before the first member starts, it also creates the
+ * objects in `desired.extras`, such as the PodDisruptionBudget. After that, the rule `extras` keeps
+ * those objects up to date.
  */
 export const foundation: Rule = ({ observed, desired }) => {
   const first = hasMembers(observed) ? [] : desired.extras
@@ -68,8 +70,8 @@ export const extras: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Waits while the pods and disks of an earlier ZkCluster with this name are being deleted, because
- * no new member may start on those disks.
+ * Waits while the pods and disks of an earlier ZkCluster with the same name are being deleted. The
+ * new cluster's members must not start on those disks.
  */
 export const awaitEarlierCluster: Rule = ({ observed }) => {
   if (isInitialized(observed) || voterSetOf(observed) !== undefined) return undefined
@@ -82,9 +84,9 @@ export const awaitEarlierCluster: Rule = ({ observed }) => {
 }
 
 /**
- * Deletes claims that an earlier attempt to create the cluster left without a volume, because their
- * StorageClass doesn't exist or has no space left. They hold no data, and the new members would get
- * stuck on them too.
+ * Deletes PersistentVolumeClaims that never got a volume in an earlier attempt to create the
+ * cluster. That happens if their StorageClass doesn't exist or has no space left. They hold no
+ * data, and the new members would get stuck on them too.
  */
 export const deleteUnboundClaims: Rule = ({ observed }) => {
   if (hasMembers(observed)) return undefined
@@ -101,9 +103,9 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
 
 /**
  * Refuses to reuse an earlier cluster's disks if the spec adds or removes the separate volume for
- * transaction logs. If that volume were removed, a member would forget transactions that it has
- * acknowledged. If one were added, the member would look as if it had lost a disk. It also refuses
- * if only the log volumes are left.
+ * transaction logs. Without its old log volume, a member would forget transactions that it has
+ * acknowledged. With a new, empty log volume, a member would look as if it had lost a disk. The
+ * rule also refuses if the earlier cluster's log volumes exist but its data volumes are gone.
  */
 export const refuseMovedLog: Rule = ({ observed }) => {
   if (voterSetOf(observed) !== undefined) return undefined
@@ -135,8 +137,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
   if (set?.isDeleting === true)
     return wait('SetDeleting', `StatefulSet ${set.name} is being deleted`)
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
-  // After the cluster was stopped, the StatefulSet has zero replicas. `firstReplicas` then also
-  // counts the disks, because the stored list of servers may lack the voter that joined last.
+  // If the cluster was stopped, the StatefulSet has zero replicas. In that case, also use
+  // `firstReplicas`, which counts the voters' disks. `known` isn't enough, because it may come from
+  // a stored list of servers that lacks the voter that joined last.
   const replicas =
     set === undefined
       ? firstReplicas(observed)
@@ -163,9 +166,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
 
 /**
  * Returns the number of replicas for a new StatefulSet. If disks or pods already exist, the result
- * is the number of voters that the ensemble had before, whatever the spec says. If pods are
- * running, the ensemble's configuration is consulted too, because it is the only record of a voter
- * whose pod and disk are both missing.
+ * is the number of voters that the ensemble had before, regardless of the spec. If pods exist, the
+ * voters in the ensemble's configuration are counted too. A voter whose pod and disk are both
+ * missing appears only in that configuration.
  */
 function firstReplicas(observed: Observed): number {
   const pods = voterPods(observed)
@@ -180,9 +183,9 @@ function firstReplicas(observed: Observed): number {
 }
 
 /**
- * The ordinals of the voters whose pods must exist, even if a user has scaled the StatefulSet down.
- * Without a leader, the stored list of servers may name voters that never started. Such voters have
- * no disk, and are left out.
+ * Returns the ordinals of the voters whose pods must exist, even if a user has scaled the
+ * StatefulSet down. When there is no leader to ask, the voters come from a stored list of servers.
+ * That list may name voters that never started. Such voters have no disk, and are left out.
  */
 function knownOrdinals(observed: Observed): readonly number[] {
   const ordinals = votingOrdinals(observed)
@@ -204,9 +207,9 @@ function votingOrdinals(observed: Observed): readonly number[] {
 
 /**
  * Waits for the first quorum, and then marks the ensemble as created. Until then, the operator may
- * discard the ensemble and start over, because no client has had access. A majority would be enough
- * to elect a leader, but the operator waits for all voters, because a voter that missed the first
- * start would have to join later like a new member.
+ * discard the ensemble and start over, because no client has had access. The operator waits for all
+ * voters, although a majority could elect a leader. If it didn't, a voter that missed the first
+ * start would later have to join like a new member.
  */
 export const firstQuorum: Rule = ({ observed }) => {
   if (isInitialized(observed)) return undefined
@@ -243,7 +246,10 @@ export const firstQuorum: Rule = ({ observed }) => {
   return { step: 'markInitialized', claims, set, message }
 }
 
-/** Voters that the spec no longer asks for and that never started. */
+/**
+ * Returns the known voters that aren't serving and that the spec no longer includes, because
+ * `spec.voters` is too low for their ids. These voters are assumed to have never started.
+ */
 function neverStarted(observed: Observed): ReadonlySet<PeerId> {
   const serving = voterPods(observed).filter(pod => pod.answer?.isServing === true)
   const present = new Set(serving.map(pod => pod.id))
@@ -252,7 +258,10 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
   return new Set(ids.filter(id => id > last && !present.has(id)))
 }
 
-/** Marks the StatefulSet as initialized again, because recreating it loses that annotation. */
+/**
+ * Puts the annotation that marks the ensemble as initialized back on the StatefulSet. A StatefulSet
+ * that was recreated lacks this annotation.
+ */
 export const markSet: Rule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined

@@ -5,18 +5,21 @@ import { names } from '../desired/names.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
 
-/** The members behind one Service: the voters with all shared pools, or one dedicated pool. */
+/**
+ * The members behind one Service. That is either the voters together with all observer pools that
+ * share their Service, or one pool with `dedicated` set.
+ */
 export interface ClientGroup {
   readonly service: string
   readonly pools: readonly ZkObservers[]
   readonly pods: readonly ObservedPod[]
-  /** The number of members that the specs ask for. */
+  /** The number of members that the ZkCluster and the pools request for this group. */
   readonly size: number
 }
 
 /**
- * Returns all groups of members that share clients. The group behind the cluster's Service comes
- * first.
+ * Groups the members by the Service through which clients reach them. The group behind the
+ * cluster's own Service comes first.
  */
 export function clientGroups(observed: Observed): readonly [ClientGroup, ...ClientGroup[]] {
   const { meta, spec } = observed.cluster
@@ -46,14 +49,16 @@ export function podsOf(
 }
 
 /**
- * Whether the pool scales on the load of all members in its ClientGroup, and not only on its own.
+ * Checks whether the pool scales on the load of all members behind its Service, rather than only on
+ * the load of its own observers.
  */
 export function isOnDemand({ spec: { autoscaling } }: ZkObservers): boolean {
   return (autoscaling?.targetUtilizationPercent ?? autoscaling?.connectionsPerMember) !== undefined
 }
 
 /**
- * The pool's target of connections per observer, or undefined if its own connections don't count.
+ * Returns the number of connections per observer that the pool's autoscaling aims for. Returns
+ * undefined if the pool doesn't scale on its own connections.
  */
 export function connectionsPerObserver(pool: ZkObservers): number | undefined {
   const { autoscaling } = pool.spec
@@ -88,8 +93,8 @@ export function readLatencyOf(pods: readonly ObservedPod[]): number | undefined 
 }
 
 /**
- * If a single client sends this share of a member's requests, moving it wouldn't help, because it
- * would keep any other member just as busy.
+ * A client counts as hot if it sends at least this percentage of a member's requests. Moving such a
+ * client wouldn't help, because it would keep any other member just as busy.
  */
 const HOT_CLIENT_PERCENT = 70
 
@@ -97,7 +102,7 @@ export function hasHotClient(load: MemberLoad): boolean {
   return load.busiestClientPercent >= HOT_CLIENT_PERCENT
 }
 
-/** The mean load of some members. */
+/** The mean load of the members in `pods`. */
 export interface Demand {
   readonly pods: readonly ObservedPod[]
   readonly percent: number
@@ -108,10 +113,10 @@ export interface Demand {
 }
 
 /**
- * Returns the mean load of the busiest StatefulSet, or undefined if no member reports its load.
- * Every member gets about as many clients, but voters and pools may have different CPU limits. A
- * mean over all members could therefore hide that the voters are saturated. If a member's load
- * comes mostly from one client, its utilization is capped at `hotPercent`.
+ * Returns the mean load of the busiest StatefulSet, or undefined if no member reports its load. A
+ * mean over all members could hide that the voters are saturated. Every member gets about the same
+ * number of clients, but voters may have a lower CPU limit than observers. If most of a member's
+ * requests come from one client, its utilization counts as at most `hotPercent`.
  */
 export function demandOf(
   all: readonly ObservedPod[],

@@ -41,7 +41,7 @@ export function spaceShortage(
 
 /**
  * Reports a joining member that lacks disk space. This rule runs after the rules that could solve
- * the shortage by growing a claim or restarting a member.
+ * the shortage by resizing a volume or restarting a member.
  */
 export const reportLittleRoom: Rule = ({ observed }) => {
   const joiner = joinerOf(observed)

@@ -15,8 +15,8 @@ import type { PodShed } from './steps.ts'
 export interface Drain {
   readonly status: DrainStatus
   /**
-   * The requests that tell members to close connections in this round. The round is already
-   * included in the count of rounds in `status`.
+   * The requests that tell members to close some of their connections now. If these requests use up
+   * one of the drain's rounds, `status.roundsLeft` already reflects that.
    */
   readonly sheds?: readonly PodShed[]
   readonly isActive?: boolean
@@ -24,15 +24,16 @@ export interface Drain {
 
 const PAUSE_MS = 4000
 /**
- * The usual number of rounds in a drain. It is adjusted if each round would close very few or very
- * many connections.
+ * A drain closes an observer's connections in several rounds. This is the usual number of rounds.
+ * It is adjusted if each round would close very few or very many connections.
  */
 const ROUNDS = 8
 const ROUND_CONNECTIONS_MIN = 10
 /**
- * How long a draining observer reports itself as unready. A failing readiness probe takes the
- * observer out of all Services. Each round renews this period, so the observer becomes ready again
- * by itself if the scale-down is cancelled or the operator is gone.
+ * How long an observer fails its readiness probe after the operator asks it to. The failing probe
+ * takes the observer out of all Services. The operator repeats the request for as long as it drains
+ * the observer. So if the scale-down is cancelled or the operator is gone, the observer becomes
+ * ready again by itself.
  */
 const UNREADY_SECONDS = 30
 /** After this time, clients are moved even if Kubernetes still reports the pod as ready. */
@@ -44,9 +45,9 @@ export function leavingPods(observed: Observed, pool: ZkObservers): readonly Obs
 }
 
 /**
- * Returns the pods that a scale-down removes and that can be drained first. A member that reports
- * no load runs an old version, which can't make itself unready to leave its Services. Such a member
- * is stopped without a drain.
+ * Returns the pods that a scale-down removes and whose clients can be moved away first. A member
+ * that doesn't report its load runs an old version. That version can't fail its readiness probe on
+ * request, so it can't leave its Services. Such a member is stopped without a drain.
  */
 function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(

@@ -1,4 +1,7 @@
-/** The Services of `spec.extraServices`, which another tool may have created and may edit. */
+/**
+ * Manages the Services in `spec.extraServices`. Another tool may have created these Services, and
+ * may still edit them.
+ */
 import { canonical, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
@@ -22,13 +25,14 @@ export const extraServices: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Whether the operator must take a Service over, because a user has labelled it for this cluster or
- * an upgrade of its chart has changed it.
+ * Whether the operator must take over an existing Service. That is needed after a user has labelled
+ * the Service for this cluster, or after an upgrade of the Service's Helm chart has changed its
+ * selector.
  */
 function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: Manifest): boolean {
   const found = services.get(wanted.metadata.name)
-  // Never take over a headless Service, because the old members of a migration use it to find each
-  // other.
+  // Never take over a headless Service. During a migration, the old members find each other through
+  // such a Service.
   if (found === undefined || found.isHeadless) return false
   const owner = objects.get(shortKey(keyOf(wanted)))?.controllerUid
   if (owner === undefined) return pods.some(pod => pod.isReady)
@@ -37,8 +41,8 @@ function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: M
 }
 
 /**
- * Reports Services that the operator may not take over. During a migration, the status lists the
- * takeover as a next step instead.
+ * Reports a Service in `spec.extraServices` that already exists, and that the operator isn't
+ * allowed to take over. During a migration, the status lists the takeover as a next step instead.
  */
 export const reportForeignServices: Rule = ({ observed, desired }) => {
   const foreign = desired.extraServices.map(keyOf).find(key => holderOf(observed, key) === 'other')

@@ -1,6 +1,6 @@
 /**
- * Derives from the observation what the manifests depend on besides the spec, such as the list of
- * servers and the current stage of TLS.
+ * Derives `Facts` from the observed state of a cluster. These are the values that the manifests
+ * need in addition to the spec, such as the list of servers and how far a switch to TLS has got.
  */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
@@ -34,9 +34,9 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
   return {
-    // Replace the spec's client TLS settings with those that pods can use now, which differ while a
-    // Secret is missing. All objects for clients, including Services, are then built from the
-    // usable settings.
+    // Replace the spec's client TLS settings with the settings that pods can use now. Those differ
+    // from the spec while a TLS Secret is missing. As a result, all Kubernetes objects for clients,
+    // including Services, are built from the usable settings.
     cluster: { ...cluster, spec: { ...spec, ...(clients && { tls: { ...tls, clients } }) } },
     pools: poolsWithIds(observed),
     settings,
@@ -49,8 +49,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   const held = heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
-    // Members of a restored ensemble are never allowed to start with an empty disk, because there
-    // an empty disk means that the voter has lost its data.
+    // Members get no permission to start with an empty disk while the ensemble is being restored.
+    // During a restore, an empty disk means that the voter has lost its data.
     firstStartUntil:
       isInitialized(observed) || isRestoring(observed) || observed.migration !== undefined
         ? undefined
@@ -61,8 +61,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     heldImage: held,
     postponedSeparations: postponedSeparations(observed, image),
     memberTls: memberTlsOf(observed),
-    // Kerberos starts only once members have stopped using passwords with each other, because a
-    // member can have only one JAAS file.
+    // Don't switch to Kerberos while members still authenticate each other with passwords. Both
+    // methods need a JAAS file, and a member can have only one.
     kerberos: memberStage(auth) === undefined ? kerberosOf(observed) : undefined,
     auth,
     restartAsked: restartAsked(observed),
@@ -86,10 +86,11 @@ function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
 }
 
 /**
- * Returns the disks that already existed when this ZkCluster was created. If they are copies of
- * another cluster's disks, their members form a separate ensemble (node/config/pod.ts). A disk that
- * appears later isn't listed: by then the ensemble exists, and the disk's member must not form a
- * second one.
+ * Returns the disks that already existed when this ZkCluster was created, as a map from member id
+ * to PVC uid. If these disks are copies of another cluster's disks, their members form a new
+ * ensemble that is separate from the original (node/config/pod.ts). Disks that appear later are
+ * left out, because the new ensemble exists by then and their members must not form yet another
+ * one.
  */
 function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   const isFirst = !hasOwnStartList(observed)
@@ -99,7 +100,7 @@ function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   return new Map(found.map(({ id, uid }) => [id, uid]))
 }
 
-/** Returns the value of this mark on each data claim that has it, by member id. */
+/** Returns the value of the annotation `mark` for each data PVC that has it, keyed by member id. */
 function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap<number, string> {
   const marks = new Map<number, string>()
   for (const { volume, id, [mark]: value } of claims) {
@@ -110,8 +111,8 @@ function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap
 
 /**
  * Returns the deadline until which members may start with an empty disk. Members compare the
- * deadline with their own clocks. The operator extends it only once half of the period has passed,
- * so that the ConfigMap rarely changes.
+ * deadline with their own clocks. The deadline is extended only when less than half of
+ * `FIRST_START_SECONDS` remains, so that the ConfigMap that holds it rarely changes.
  */
 function firstStartUntil(observed: Observed): number {
   const { firstStartUntil: before } = observed
@@ -121,49 +122,52 @@ function firstStartUntil(observed: Observed): number {
 }
 
 /**
- * Returns the image that the voters keep if the spec asks for an older version than all of them
- * run. In the middle of an upgrade, some voters still run the old version, so going back to it is
- * allowed. If the voters run several newer images, the oldest of them is kept, so that a cancelled
- * upgrade doesn't continue.
+ * Prevents a downgrade. If every voter runs a newer version than the spec asks for, returns the
+ * image that the voters keep instead. Going back is therefore allowed in the middle of an upgrade,
+ * when some voters still run the old version. If the voters run several newer images, the oldest of
+ * them is returned, so that a cancelled upgrade doesn't continue.
  */
 function heldImage(observed: Observed, settings: OperatorSettings): string | undefined {
   const { cluster } = observed
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
-  // Ignore the template's image if a user has edited the template, for example with `kubectl
-  // rollout undo`, and there are pods to look at instead.
+  // A user may have edited the pod template, for example with `kubectl rollout undo`. In that case
+  // ignore the template's image, unless there are no pods to look at.
   const template = set?.isEdited === true && pods.length > 0 ? undefined : set?.image
-  // A single voter has no pod for a moment whenever it restarts. Then only the template shows what
-  // the voters ran.
+  // If the cluster has only one voter, there is briefly no pod whenever that voter restarts. The
+  // pod template is then the only record of the image that it ran.
   const running = pods.length === 0 ? [template] : pods.map(pod => pod.image)
   if (cluster.spec.update.allowDowngrade || !isInitialized(observed)) return undefined
   const wanted = wantedImage({ cluster, settings })
   const isNewer = (image: string | undefined): image is string =>
     image !== undefined && isOlder(wanted, image)
   if (!running.every(isNewer)) return undefined
-  // Also consider the template's image. It may be the image that an earlier reconciliation chose to
-  // keep, and the member that runs it may have no pod right now.
+  // Also consider the image in the pod template. An earlier reconciliation may have put that image
+  // there to prevent a downgrade. The member that runs it may have no pod right now, so `running`
+  // may not include it.
   return [template, ...running]
     .filter(isNewer)
     .reduce((oldest, image) => (isOlder(image, oldest) ? image : oldest))
 }
 
 /**
- * Returns the `server.N` lines that a new member starts with. They come from the committed
- * configuration if that is known. Otherwise the stored list is kept, because a member may already
- * have started with it. A new ensemble gets a list of its first voters.
+ * Returns the `server.N` lines that a new member starts with. The lines come from the committed
+ * configuration if that is known. Otherwise the lines that are already in the ConfigMap are kept,
+ * because a member may have started with them. For a new ensemble, the lines name its initial
+ * voters.
  */
 function startList(observed: Observed, settings: OperatorSettings): string {
   const { committed, cluster } = observed
   if (committed !== undefined) return printDynamicFile(committed)
-  // During a migration, a list of only this cluster's pods would let them form a second ensemble
-  // next to the old one.
+  // During a migration, use the old ensemble's known server list. If the list had only this
+  // cluster's pods, they could form a second ensemble next to the old one.
   if (observed.migration !== undefined) return observed.migration.knownList
   const mayHaveStarted = voterSetOf(observed) !== undefined || isInitialized(observed)
   const domain = memberDomain({ cluster, settings })
   if (observed.startList !== undefined && mayHaveStarted) {
     if (hasOwnStartList(observed)) return observed.startList
-    // A list that was copied from another cluster has that cluster's host names, so replace them.
+    // The stored server list was copied from another cluster. Replace that cluster's domain in the
+    // host names with our own.
     const hosts = new RegExp(`\\.${names.headless(cluster.meta.name)}\\.[^:]+`, 'g')
     const lines = observed.startList.replace(hosts, `.${domain}`).split('\n')
     // If the original cluster was being migrated, its list also names members of the old ensemble.
@@ -184,8 +188,8 @@ function isOwnLine(line: string, cluster: Observed['cluster']): boolean {
 }
 
 /**
- * Assigns the pools their blocks of ids. A pool keeps its block even if its StatefulSet was
- * deleted, and a new pool gets the lowest free one.
+ * Assigns a block of server ids to each observer pool. A pool keeps its block even if its
+ * StatefulSet was deleted. A new pool gets the lowest free block.
  */
 function poolsWithIds(observed: Observed): readonly Pool[] {
   const taken = new Set([...observed.sets.values()].flatMap(set => set.firstId ?? []))
@@ -210,7 +214,10 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
   return pools
 }
 
-/** Returns the lowest free block of ids that doesn't overlap those of the voters. */
+/**
+ * Returns the first id of the lowest block of server ids that a pool can use. The block must not be
+ * `taken`, and must not overlap the voters' ids.
+ */
 function freeBlock({ cluster }: Observed, taken: ReadonlySet<number>): number | undefined {
   for (let i = 0; i < POOLS_MAX; i++) {
     const firstId = POOL_FIRST_ID + i * POOL_IDS

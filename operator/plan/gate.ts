@@ -43,8 +43,8 @@ const LEADER_TICKS = 3
 const NONE: ReadonlySet<PeerId> = new Set()
 
 /**
- * Checks whether the ensemble is settled. Members that are known to be lost can be passed in
- * `without`. Only the others must then be settled.
+ * Checks whether the ensemble is settled, meaning that it has a stable leader and its voters are in
+ * sync. The members in `without` are known to be lost, and are left out of the check.
  */
 export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): Gate {
   const { committed } = observed
@@ -95,10 +95,10 @@ export function servingLeader(observed: Observed): Leader | undefined {
 }
 
 /**
- * Returns how many voters are in sync with the leader. In a migration, the old ensemble's leader
- * may not allow `mntr`. In that case, this counts the voters that say that they are followers,
- * which is enough because the old leader checks its followers itself before it accepts a
- * reconfiguration.
+ * Returns how many voters are in sync with the leader. During a migration, the leader may be an old
+ * member, which may not allow `mntr`. For such a leader, this function counts the voters that
+ * report the role `follower`. That is enough, because the old leader does its own check of its
+ * followers before it accepts a reconfiguration.
  */
 export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
   if (old === undefined) return answer.leader?.syncedFollowers
@@ -112,8 +112,8 @@ export function quorumOf(voters: number): number {
 }
 
 /**
- * Returns an explanation if voters are ready, which means that they serve clients, but the operator
- * can't reach any of them.
+ * Returns an explanation if the operator can't reach any voter, although some voter pods are ready
+ * and therefore serve clients.
  */
 export function unreachableReason({ pods }: Observed): string | undefined {
   const voters = pods.filter(pod => pod.isVoter)
@@ -125,8 +125,8 @@ export function unreachableReason({ pods }: Observed): string | undefined {
 }
 
 /**
- * Returns an explanation if no member says that it is the leader, but one that didn't answer might
- * be.
+ * Returns an explanation if the operator can't tell whether there is a leader. That happens when no
+ * member says that it is the leader, but a member that didn't answer might be.
  */
 export function unknownLeaderReason(observed: Observed): string | undefined {
   const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)

@@ -1,7 +1,7 @@
 /**
  * Applies `spec.labels` to the PVCs and Secrets. Other objects get the labels through their
- * manifests. That doesn't work for PVCs and Secrets, which are written only once, or only when
- * their content changes.
+ * manifests. That doesn't work for PVCs and Secrets, because the operator writes them just once or
+ * only when their content changes.
  */
 import { KINDS } from '../api/kinds.ts'
 import { canonical } from '../api/manifest.ts'

@@ -12,9 +12,9 @@ import { isUnmarked } from './repair.ts'
 import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
 
 /**
- * Gives a new pod its vote once it has all transactions. The pod has started as an observer, so
- * that it couldn't form a quorum of its own. Its claims are marked as initialized before the
- * reconfiguration, because a voter with unmarked claims would look as if it had lost its disk.
+ * Makes a new pod a voter once it has all transactions. The pod starts as an observer, so that it
+ * can't form a quorum of its own. Before the reconfiguration, its PersistentVolumeClaims are marked
+ * as initialized. Without that mark, the new voter would look as if it had lost its disk.
  */
 export const join: Rule = ({ observed, desired, gate }) => {
   const joiner = joinerOf(observed)
@@ -22,8 +22,8 @@ export const join: Rule = ({ observed, desired, gate }) => {
   const { leader, voters } = gate
   const message = unsyncedReason(observed, joiner, leader)
   if (message !== undefined) return wait('MemberSyncing', message)
-  // The new member lacks disk space, so it must not get a vote yet. Later rules may provide the
-  // space. If none does, `reportLittleRoom` reports the shortage.
+  // If the new member lacks disk space, it must not become a voter yet. Later planning rules may
+  // provide the space. If none does, `reportLittleRoom` reports the shortage.
   if (spaceShortage(observed, joiner) !== undefined) return undefined
   const claims = claimsOf(observed, joiner.ordinal)
   if (claims.length < claimedVolumes(observed.cluster.spec).length) {
@@ -59,8 +59,8 @@ function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): s
 }
 
 /**
- * Returns how many non-voting members the leader reports as synchronised. It counts observers if
- * the given member is an observer, and non-voting followers otherwise.
+ * Returns a count from the leader's answer. If the given member is an observer, it is the number of
+ * synchronised observers. Otherwise it is the number of synchronised non-voting followers.
  */
 function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): number {
   if (leader === undefined) return 0

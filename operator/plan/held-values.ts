@@ -1,6 +1,7 @@
 /**
- * Values of the spec that the operator does not apply, because members would not start with them or
- * would be downgraded. Members keep the present value, and these rules only report it.
+ * The operator doesn't apply values from the spec that would keep members from starting, or would
+ * downgrade them. The members keep their current values. The rules in this file only report that a
+ * value was refused.
  */
 import { startupProblem } from '../desired/config-keys.ts'
 import { wantedImage } from '../desired/pod.ts'
@@ -8,7 +9,8 @@ import { zooCfg } from '../desired/zoo-cfg.ts'
 import { type Rule, refused } from './world.ts'
 
 /**
- * Reports a configuration that members would refuse. desired/config-map.ts keeps the current one.
+ * Reports a configuration that members would refuse. desired/config-map.ts keeps the members on
+ * their current configuration.
  */
 export const configRefused: Rule = ({ desired: { input } }) => {
   const { memberTls, kerberos, auth } = input.facts
@@ -17,7 +19,10 @@ export const configRefused: Rule = ({ desired: { input } }) => {
   return refused('ConfigInvalid', `members refuse spec.config: ${message}`)
 }
 
-/** Reports an image that would be a downgrade. plan/facts.ts keeps the current one. */
+/**
+ * Reports that the spec's image would be a downgrade. plan/facts.ts keeps the members on their
+ * current image.
+ */
 export const downgrade: Rule = ({ desired }) => {
   const held = desired.input.facts.heldImage
   if (held === undefined) return undefined

@@ -34,8 +34,8 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const isHeld = !isNew && missingSecret(observed, keytabSecrets(spec)) !== undefined
   const wanted = isHeld ? setups[0]?.kerberos : spec
   const principal = (isNew ? wanted : used)?.members?.principal ?? wanted?.members?.principal
-  // To change their principal, members first turn off Kerberos between them. They keep the old
-  // keytab until Kerberos between them is completely off.
+  // To change their principal, the members first turn off Kerberos for their connections to each
+  // other. They keep the old keytab until Kerberos is off.
   const isKept = wanted?.members?.principal === principal
   const rank = rankAfter(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
   const stage = KERBEROS_STAGES[rank - 1]
@@ -52,8 +52,9 @@ const STAGE_TEXTS = {
 } as const
 
 /**
- * Describes the Kerberos stage that a restart brings, as a clause to append to the message about
- * that restart. The clause starts with a comma, and is empty if the stage doesn't change.
+ * Returns a clause that describes how members use Kerberos with each other after a restart. The
+ * clause starts with a comma, because it is appended to the message about the restart. It is empty
+ * if the restart doesn't change the Kerberos stage.
  */
 export function kerberosRoundText(
   before: KerberosSetup | undefined,
@@ -64,8 +65,8 @@ export function kerberosRoundText(
 }
 
 /**
- * Reports observers that hold up the switch to or from Kerberos because their ZkObservers was
- * deleted without its pods. `reportOldObservers` does the same for TLS.
+ * Reports observer pods that block the switch to or from Kerberos. These pods were left behind when
+ * their ZkObservers resource was deleted. `reportOldObservers` does the same for TLS.
  */
 export const reportObserversWithoutKerberos: Rule = ({ observed, desired }) => {
   const { facts } = desired.input

@@ -11,8 +11,8 @@ import { listed, type Rule, refused } from './world.ts'
 export const LOGINS_APPLIED = 'LoginsApplied'
 
 /**
- * How long members get to load new logins. Kubelets update a mounted Secret within two minutes,
- * even if nothing prompts them.
+ * How long members may take to load new logins before they are reported as outdated. A kubelet
+ * normally updates a mounted Secret within two minutes by itself.
  */
 const DELIVERY_MS = 180_000
 
@@ -33,8 +33,8 @@ export function loginsFinding(observed: Observed): Finding | undefined {
     const text = `members may still accept deleted users and replaced passwords: ${namesOf(behind)}`
     return no(isOverdue(observed) ? 'LoginsOutdated' : 'Delivering', text)
   }
-  // Only a ready member that doesn't answer is a concern. An unready member serves no clients, and
-  // will report its revision of the logins when it is back.
+  // A member that doesn't answer matters only if it is ready. An unready member serves no clients,
+  // and will report which logins it has when it is back.
   const unheard = observed.pods.filter(({ isReady, answer }) => isReady && answer === undefined)
   return unheard.length > 0
     ? unknown('MembersUnheard', `members do not report their users: ${namesOf(unheard)}`)

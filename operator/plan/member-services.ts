@@ -31,8 +31,9 @@ export const memberServices: Rule = ({ observed, desired }) => {
 }
 
 /**
- * The Services for all members that exist or are about to start. A pool that was stopped, or whose
- * StatefulSet was deleted, keeps its Services, because new ones would get different addresses.
+ * Returns the Services for all members that exist or are about to start. A pool keeps its Services
+ * even if it was stopped or its StatefulSet was deleted, because recreated Services would get
+ * different addresses.
  */
 export function wantedServices(observed: Observed, desired: Desired): readonly Manifest[] {
   const voters = names.voters(observed.cluster.meta.name)
@@ -51,7 +52,10 @@ export function wantedServices(observed: Observed, desired: Desired): readonly M
   })
 }
 
-/** Whether this is a member's Service, which is named after its pod with the suffix `-external`. */
+/**
+ * Checks whether this is the Service of a single member. The name of such a Service is the pod's
+ * name plus `-external`.
+ */
 function isMemberService(observed: Observed, service: string): boolean {
   const suffix = names.member('')
   if (!service.endsWith(suffix)) return false

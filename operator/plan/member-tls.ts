@@ -28,9 +28,9 @@ function rankOf(tls: MemberTls | undefined): Rank {
 }
 
 /**
- * Returns the TLS that members should use with each other. In a migration, the old ensemble's
- * members can't trust the operator's CA, so certificates that the operator manages are used only
- * after the migration.
+ * Returns the Secret that members should use for TLS with each other, or undefined for plaintext.
+ * Certificates that the operator manages aren't used during a migration, because the old ensemble's
+ * members can't trust the operator's CA.
  */
 function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
   const members = cluster.spec.tls?.members
@@ -38,14 +38,14 @@ function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretNam
   return members && !migration ? { secretName: names.managedTls(cluster.meta.name) } : undefined
 }
 
-/** How new pods talk to other members. */
+/** Returns the TLS settings that new pods use between members, or undefined for plaintext. */
 export function memberTlsOf(observed: Observed): MemberTls | undefined {
   const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
-  // Prefer the Secret that pods already use to the one in the spec. During a switch back to
-  // plaintext, the spec names no Secret. And if the spec names a different Secret, the CAs in that
-  // Secret may not trust the members' current certificates.
+  // If pods already use a Secret, prefer it to the one in the spec. There are two reasons. During a
+  // switch back to plaintext, the spec names no Secret. And if the spec names a different Secret,
+  // the members' current certificates may not be signed by the CAs in that Secret.
   const used = seen.find(each => each !== undefined)?.secretName
   const secretName = isNew ? (members?.secretName ?? used) : (used ?? members?.secretName)
   if (secretName === undefined) return undefined
@@ -55,24 +55,24 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
 }
 
 /**
- * The settings of all templates and pods that new pods must be compatible with. Terminating pods,
- * of which a recreated cluster may find many, are left out.
+ * Returns the settings of all pod templates and pods that new pods must be compatible with.
+ * Terminating pods are left out. A recreated cluster may still have many of those.
  */
 export function setupsInUse(observed: Observed): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
 }
 
 /**
- * Whether there is neither an ensemble nor a ready member. Pods are then simply replaced, without
- * stages.
+ * Checks whether the ensemble has yet to be created and no pod is ready. In that case, pods get
+ * their final settings at once, instead of being switched in stages.
  */
 export function isNewEnsemble(observed: Observed): boolean {
   return !isInitialized(observed) && !observed.pods.some(pod => pod.isReady)
 }
 
 /**
- * Returns the stage that new pods get on the way to `goal`. The switch to Kerberos between members
- * uses this too.
+ * Returns the stage that new pods get while the members switch step by step to the stage `goal`.
+ * This function serves both the switch to TLS and the switch to Kerberos between members.
  */
 export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, goal: Rank): Rank {
   if (isNewEnsemble(observed) || isAlone(observed)) return goal
@@ -102,9 +102,9 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
 }
 
 /**
- * Returns the stage that the switch should end at. If the Secret is missing, members keep what they
- * use now, whether plaintext or TLS. To change to another Secret, members first return to
- * plaintext.
+ * Returns the stage at which the switch to or from TLS should end. If the TLS Secret is missing,
+ * members keep what they use now, whether plaintext or TLS. `secretName` is the Secret in use. If
+ * the spec names a different one, members first return to plaintext.
  */
 function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
   const members = wantedTls(observed)
@@ -122,8 +122,8 @@ const STAGE_TEXTS: Readonly<Record<MemberTls['stage'] | 'plaintext', string>> = 
 }
 
 /**
- * Describes the TLS stage that a restart brings, as a clause to append to the message about that
- * restart. The clause starts with a comma, and is empty if the stage doesn't change.
+ * Returns a clause to append to the message about a pod's restart. The clause says how members use
+ * TLS after the restart. It starts with a comma, and is empty if the TLS stage doesn't change.
  */
 export function roundText(before: MemberTls | undefined, next: MemberTls | undefined): string {
   const stage = next?.stage ?? 'plaintext'
@@ -131,9 +131,10 @@ export function roundText(before: MemberTls | undefined, next: MemberTls | undef
 }
 
 /**
- * Reports observers that hold up the switch of TLS because their ZkObservers was deleted without
- * its pods (kubectl delete --cascade=orphan). The operator doesn't restart such observers, so the
- * next stage never begins. Without this report, the switch would look finished.
+ * Reports observers that hold up a switch to or from TLS. This happens if their ZkObservers object
+ * was deleted but its pods were kept (kubectl delete --cascade=orphan). The operator doesn't
+ * restart such observers, so the next stage of the switch never begins. Without this report, the
+ * switch would look finished.
  */
 export const reportOldObservers: Rule = ({ observed, desired }) => {
   const { facts } = desired.input
@@ -143,8 +144,10 @@ export const reportOldObservers: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Returns a step that reports orphaned observers which hold up a switch. Returns undefined if new
- * pods already get the final stage, or if no such observers are behind.
+ * Returns a step that reports orphaned observers if they hold up a switch to or from TLS or
+ * Kerberos. Observers are orphaned if their StatefulSet exists but their ZkObservers object was
+ * deleted. Returns undefined if new pods already get the last stage of the switch, or if all
+ * orphaned observers are at the same stage as new pods.
  */
 export function waitForOldObservers(
   observed: Observed,
@@ -163,7 +166,10 @@ export function waitForOldObservers(
   return refused('ObserversLeft', `${stageText}; the change waits for ${message}`)
 }
 
-/** Moves one stage further once all members have reached the same stage and are settled. */
+/**
+ * Returns the stage for new pods. It moves one step towards `goal` when all members have reached
+ * the same stage and the ensemble is stable (`isSettled`).
+ */
 function nextRank(
   seen: readonly Rank[],
   voters: readonly Rank[],
@@ -172,8 +178,8 @@ function nextRank(
 ): Rank {
   if (seen.length === 0) return goal
   const [least, most] = [Math.min(...seen), Math.max(...seen)]
-  // Members are more than one stage apart only if a user has changed a template, for example with
-  // `kubectl rollout undo`. In that case, return to the stage that most voters have.
+  // Members can be more than one stage apart only if a user has changed a pod template, for example
+  // with `kubectl rollout undo`. In that case, use the median of the voters' stages.
   if (most - least > 1) return voters.toSorted((a, b) => a - b)[voters.length >> 1] ?? goal
   if (most > least) return goal >= most ? most : least
   return goal === least || !isSettled() ? least : least + Math.sign(goal - least)

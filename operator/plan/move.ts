@@ -1,6 +1,6 @@
 /**
- * Moves voters to claims of another StorageClass, one at a time. A voter leaves the configuration
- * before it loses its disk, and joins again like a new one.
+ * Moves voters to PVCs of another StorageClass, one at a time. Each voter leaves the configuration
+ * before it loses its disk, and then joins again like a new voter.
  */
 import { Annotation } from '../desired/labels.ts'
 import type { Observed, ObservedClaim } from '../ports/observed.ts'
@@ -26,7 +26,10 @@ import {
  */
 const VOTERS_LEAST = 3
 
-/** Begins to move a voter. Followers move first, and the leader hands over before its turn. */
+/**
+ * Begins to move a voter to new PVCs. Followers move first. The leader hands over its leadership
+ * before it moves.
+ */
 export const beginMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled || gate.voters.length < VOTERS_LEAST) return undefined
   if (!canMove(observed) || joinerOf(observed) !== undefined) return undefined
@@ -45,10 +48,10 @@ export const beginMove: Rule = ({ observed, gate }) => {
 }
 
 /**
- * Replaces the claims and the pod of a member that has left the configuration. The claim for
- * transaction logs is deleted first, because of what the member does if it starts with only one of
- * its old volumes. Without its log volume, it erases its data too. Without its data volume, it
- * would keep its old transaction logs.
+ * Replaces the PVCs and the pod of a member that has left the configuration. The member may start
+ * when only one of its two volumes has been replaced, so the PVC for transaction logs is deleted
+ * first. A member that finds a new log volume erases its data volume too. A member that found only
+ * a new data volume would keep its old transaction logs.
  */
 export const finishMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled) return undefined
@@ -67,8 +70,8 @@ export const finishMove: Rule = ({ observed, gate }) => {
       const message = `claim ${claim.name} is replaced: the StorageClass has changed`
       return { step: 'deleteClaim', claim, message }
     }
-    // The deletion of a claim can't be undone, so finish the move even if the spec has changed
-    // again.
+    // If a PVC is already being deleted for a move, finish the move even if the spec has changed
+    // again. The deletion can't be undone.
     const going = all.find(each => each.isDeleting && each.annotations?.[Annotation.movesTo])
     if (going === undefined) continue
     const pod = voterPods(observed).find(each => each.ordinal === ordinal && !each.isTerminating)
@@ -103,7 +106,7 @@ export const reportHeldMove: Rule = ({ observed }) => {
     : wait('Moving', 'the move to new claims has not begun yet')
 }
 
-/** Whether a deleted claim would be replaced by one of the spec's class. */
+/** Checks whether a deleted PVC would be replaced by one with the StorageClass from the spec. */
 function canMove(observed: Observed): boolean {
   const { missingClass, cluster } = observed
   const isAllowed = cluster.spec.update.strategy !== 'OnDelete' && missingClass === undefined

@@ -1,7 +1,7 @@
 /**
- * Stops the reconciliation if the cluster needs the name of an object that belongs to something
- * else. Applying our manifest would take that object over, and deleting the cluster would then
- * delete it.
+ * Stops the reconciliation if the cluster needs an object whose name is already used by someone
+ * else's object. If the operator applied its manifest, it would take over the existing object.
+ * Deleting the cluster would then delete that object too.
  */
 import { KINDS } from '../api/kinds.ts'
 import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
@@ -28,9 +28,9 @@ export const nameTaken: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Reports name conflicts over objects that voters don't need in order to start. This is one of the
- * last rules, so that a conflict over a newly added Service or pool doesn't delay the repair of a
- * voter.
+ * Reports a name conflict for any object that the cluster needs, including objects that voters can
+ * start without. This rule is one of the last to run, so that a conflict over a new Service or
+ * observer pool doesn't delay the repair of a voter.
  */
 export const otherNameTaken: Rule = ({ observed, desired }) =>
   reportTaken(observed, neededKeys(observed, desired), 'it is not changed')
@@ -51,7 +51,10 @@ function reportTaken(
   return wait('ObjectDeleting', message)
 }
 
-/** All objects that the operator applies. StatefulSets have their present size. */
+/**
+ * Returns all objects that the operator applies. Each StatefulSet has its current number of
+ * replicas.
+ */
 export function allObjects(observed: Observed, desired: Desired): readonly Manifest[] {
   const voters = voterSetOf(observed)
   const replicas = voters?.replicas ?? observed.cluster.spec.voters
@@ -70,8 +73,8 @@ export function allObjects(observed: Observed, desired: Desired): readonly Manif
 }
 
 /**
- * The keys of all objects that the cluster needs, including the operator's Secret and the
- * StatefulSet's claims.
+ * Returns the keys of all objects that the cluster needs, including the operator's Secret and the
+ * PVCs of the voters.
  */
 export function neededKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
   const { restore } = desired

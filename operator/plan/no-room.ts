@@ -6,9 +6,9 @@ import type { Footprint, Observed } from '../ports/observed.ts'
 export type Shortage = 'nodes' | 'quota'
 
 /**
- * Reads from a pod's error message whether the pod lacks room on the nodes or in a quota.
- * Kubernetes reports this only as text. Other causes, such as a taint or a storage quota, don't
- * count, because stopping another pod wouldn't help with them.
+ * Checks whether a pod's error message says that the nodes or a ResourceQuota have no room for the
+ * pod. Kubernetes reports this only as text. Other causes, such as a taint or a storage quota,
+ * don't count, because stopping another pod wouldn't fix them.
  */
 export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
   if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'
@@ -21,7 +21,10 @@ export function problemOf({ pods, refusedPods }: Observed, name: string): string
   return pod === undefined ? refusedPods.get(name) : pod.problem
 }
 
-/** The names of the observers in this StatefulSet that are waiting for room. */
+/**
+ * Returns the names of the observer pods in this StatefulSet that are waiting for free capacity on
+ * the nodes or in a ResourceQuota.
+ */
 export function waitingForRoom(observed: Observed, set: string): readonly string[] {
   const length = observed.sets.get(set)?.replicas ?? 0
   const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
@@ -39,8 +42,8 @@ export function fixedReplicas({ spec }: ZkObservers): number {
 }
 
 /**
- * How many observers must be ready. Observers that the autoscaler has added don't count while they
- * are waiting for room.
+ * Returns how many observers must be ready. An observer that the autoscaler has added doesn't count
+ * while its pod is waiting for free capacity.
  */
 export function expectedReplicas(observed: Observed, pool: ZkObservers): number {
   const waiting = waitingForRoom(observed, names.pool(pool.meta.name))

@@ -25,7 +25,10 @@ import {
   wait,
 } from './world.ts'
 
-/** Applies the autoscaler's step, by writing the same field as `kubectl scale`. */
+/**
+ * Sets a pool's replicas to the number that the autoscaler has chosen. It writes the same field as
+ * `kubectl scale`.
+ */
 export const autoscale: Rule = ({ observed }) => {
   for (const resource of observed.pools) {
     const due = dueStep(observed, resource)
@@ -43,9 +46,9 @@ export const autoscale: Rule = ({ observed }) => {
 }
 
 /**
- * Applies the pools' StatefulSets. Observers belong to no quorum, so they start and stop without
- * waiting for other members. All pools change in one step, so that a refused one does not block the
- * others.
+ * Applies the StatefulSets of the observer pools. Observers belong to no quorum, so they start and
+ * stop without waiting for other members. All pools are applied in one step, so that if Kubernetes
+ * refuses one pool's change, the other pools aren't blocked.
  */
 export const pools: Rule = ({ observed, desired }) => {
   const all: Manifest[] = []
@@ -83,7 +86,10 @@ export const pools: Rule = ({ observed, desired }) => {
 const BUSY_LEADER_PERCENT = 50
 const TRANSFER_BYTES: number = 64 * 2 ** 20
 
-/** How many observers may start at once, given that each fetches the whole tree from the leader. */
+/**
+ * Returns how many more observers may start now. The number is limited because each new observer
+ * fetches the whole tree from the leader.
+ */
 function allowedStarts(observed: Observed, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
   // If the leader doesn't answer, assume that it is busy. The size of the tree may still be known
@@ -100,8 +106,8 @@ function allowedStarts(observed: Observed, set: string, now: number): number {
 }
 
 /**
- * The replicas of a pool's StatefulSet. Observers lose their clients and leave the configuration
- * before their pods are removed.
+ * Returns how many replicas a pool's StatefulSet should have now. In a scale-down, an observer's
+ * pod is kept until its clients have been drained and it has left the ensemble's configuration.
  */
 function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): number {
   const { meta, spec } = pool.resource
@@ -119,8 +125,8 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
 }
 
 /**
- * Updates the observers in the configuration, with one reconfiguration for all that leave and then
- * one for all that join.
+ * Updates the observers in the ensemble's configuration. One reconfig removes all observers that
+ * are leaving, and a second one adds all that are joining.
  */
 export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   if (!gate.isSettled) return undefined
@@ -147,13 +153,13 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   }
   const leaving = gate.committed.members
     .filter(member => isPoolId(member.id) && !wanted.has(member.id))
-    // Never remove a voter here. With `spec.firstId`, the voters' ids may lie in a range that is
-    // normally used for pools. No pool gets that range then.
+    // Never remove a voter here. `spec.firstId` can put the voters' ids into a range that normally
+    // belongs to an observer pool. In that case, no pool gets that range.
     .filter(member => !isOfVoterSet(observed, member.id))
     .filter(member => {
-      // Keep the observer in the configuration while its pod has an outdated template. The pod may
-      // have started with `Dynamic` membership, and would then become a follower if its entry were
-      // removed.
+      // Keep the observer in the configuration while its pod runs an outdated template. The pool
+      // may have had `membership: Dynamic` when the pod started. Such a pod would become a follower
+      // if the configuration no longer listed it.
       const pod = observed.pods.find(each => each.id === member.id)
       return pod === undefined || !isStale(observed, pod)
     })

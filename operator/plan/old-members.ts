@@ -1,6 +1,7 @@
 /**
- * The operator and its CRDs can be newer than the members, whose image `spec.image` may pin. An old
- * member ignores settings that it doesn't know, so the operator has to report them.
+ * Finds settings that the members are too old to support. `spec.image` can pin the members to an
+ * older version than the operator and its CRDs. An old member ignores settings that it doesn't
+ * know, so the operator has to report those settings.
  */
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import type { Observed } from '../ports/observed.ts'
@@ -8,17 +9,17 @@ import { isOlder } from './versions.ts'
 import { listed, type Rule, refused } from './world.ts'
 
 /**
- * One development build called itself 0.2.0, but lacks some fields of that release. We treat that
- * build as having this version.
+ * The version that we assign to one early development build. That build reports itself as 0.2.0,
+ * but doesn't support all the spec fields that release 0.2.0 supports.
  */
 const EARLY_0_2 = '0.1.99'
 
 type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
 
 /**
- * Maps each version of the members' image to a function that reads the spec fields which that
- * version introduced. The archiver runs that image too. Fields that only affect Kubernetes objects
- * don't belong here.
+ * Maps each version of the members' image to a function that reads the spec fields that were new in
+ * that version. The archiver runs the same image, so its fields are listed too. Fields that only
+ * affect Kubernetes objects don't belong here.
  */
 const NEEDS: Readonly<Record<string, Fields>> = {
   [EARLY_0_2]: ({ cluster: { spec }, migration }) => ({

@@ -1,6 +1,7 @@
 /**
- * The operator's password for reconfigurations. Members learn it when they start. If the Secret
- * was deleted and created again, the leader knows the new password only after a restart.
+ * Rules about the password with which the operator logs in to reconfigure the ensemble. Members
+ * read the password from a Secret when they start. If that Secret is deleted and created again, the
+ * leader doesn't know the new password until it restarts.
  */
 import type { Observed } from '../ports/observed.ts'
 import { servingLeader } from './gate.ts'
@@ -9,18 +10,20 @@ import { victim } from './shrink.ts'
 import { type Rule, refused } from './world.ts'
 
 /**
- * Wraps a rule that sends requests to the leader, so that it runs only if the leader knows the
- * password. Otherwise `roll` restarts the leader.
+ * Wraps a rule that sends requests to the leader, so that the rule runs only if the leader knows
+ * the operator's current password. If the leader doesn't know it, a separate rule (`roll`) restarts
+ * the leader.
  */
 export function whenPasswordKnown(rule: Rule): Rule {
   return world => (unknownPasswordReason(world.observed) === undefined ? rule(world) : undefined)
 }
 
 /**
- * Reports a deadlock over the password. The leader learns the new password only by restarting, but
- * restarts wait until every voter is settled, and a broken voter can't be removed without the
- * password. If the leader restarts while that voter is down, the ensemble may lose its quorum, so
- * an administrator must decide when to do it.
+ * Reports a deadlock that arises when the operator's password has changed and a voter is broken.
+ * The operator can't remove that voter until the leader knows the new password. The leader learns
+ * the password only by restarting, but the operator restarts members only when all voters are
+ * healthy. Restarting the leader while the broken voter is down may cost the quorum, so an
+ * administrator must decide when to do it.
  */
 export const passwordNeeded: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
@@ -38,8 +41,9 @@ function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean
 }
 
 /**
- * Reports a leader that doesn't know the password, in clusters where only administrators restart
- * members. It runs after `roll`.
+ * Reports that the leader doesn't know the operator's password. Normally the earlier rule `roll`
+ * fixes that by restarting the leader. This rule is for clusters in which only administrators
+ * restart members.
  */
 export const passwordUnknown: Rule = ({ observed }) => {
   const message = unknownPasswordReason(observed)

@@ -66,9 +66,9 @@ import {
 
 interface Options {
   /**
-   * Whether later rules may run if the API server refuses this rule's calls. Without this, a
-   * lasting refusal would block all later rules. For example, if a storage class can't expand or a
-   * port is taken, the refusal can last until the spec changes.
+   * Returns true if later rules may run in case the API server refuses this rule's step. Without
+   * this option, a refusal blocks all later rules for as long as it lasts. That can be until the
+   * spec changes, for example if a storage class can't expand volumes or a port is taken.
    */
   readonly skippable?: (observed: Observed) => boolean
 }
@@ -170,8 +170,8 @@ const REPAIR: Rules = {
 }
 
 /**
- * The rules that wait for the cluster to settle. Later rules can rely on no voter starting or
- * stopping, and on the check in gate.ts having passed.
+ * The rules that wait for the cluster to settle. Later rules can assume that no voter is starting
+ * or stopping, and that the check in gate.ts has passed.
  */
 const SETTLE: Rules = {
   passwordNeeded: always(passwordNeeded),
@@ -182,7 +182,7 @@ const SETTLE: Rules = {
   awaitCertificates: always(awaitCertificates),
 }
 
-/** Changes of a settled ensemble, one member at a time. */
+/** The rules that change a settled ensemble, one member at a time. */
 const CHANGE: Rules = {
   drain: always(whenPasswordKnown(drain)),
   shrink: always(whenPasswordKnown(shrink)),
@@ -198,8 +198,8 @@ const CHANGE: Rules = {
 }
 
 /**
- * The rules that explain why the cluster differs from its spec although no step is left to take.
- * They change nothing.
+ * These rules change nothing. When no step is left to take, they explain why the cluster still
+ * differs from its spec.
  */
 const REPORT: Rules = {
   reportDeletedClaims: always(reportDeletedClaims),
@@ -236,7 +236,7 @@ export interface Plan {
   readonly step: Step
   /** Name of the rule that decided. */
   readonly rule: string
-  /** If the API server refuses the step, later rules may decide instead. */
+  /** True if the planner may move on to later rules in case the API server refuses this step. */
   readonly isSkippable: boolean
   readonly desired: Desired
   readonly gate: Gate
@@ -257,8 +257,8 @@ export function plan(observed: Observed, desired: Desired, without: ReadonlySet<
 }
 
 /**
- * If the step overwrites objects that a user has edited directly, lists those objects in the step.
- * An event then tells the user that the edits are being undone.
+ * Adds to an `apply` step the list of objects whose manual edits it will overwrite. A Kubernetes
+ * Event then tells the user that the edits are being undone.
  */
 function withEdits(observed: Observed, step: Step): Step {
   if (step.step !== 'apply') return step

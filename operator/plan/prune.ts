@@ -1,7 +1,7 @@
 /**
- * Removes ConfigMaps with an old zoo.cfg that no pod mounts. ConfigMaps that a pod would mount
- * after `kubectl rollout undo` are kept, because a voter may start from the rolled-back template
- * before the operator has put its own template back.
+ * Removes ConfigMaps that hold an old zoo.cfg, if no pod mounts them. ConfigMaps that a pod would
+ * mount after `kubectl rollout undo` are kept. The operator reverts such a rollback, but a voter
+ * may start from the rolled-back template before that happens.
  */
 import type { Rule } from './world.ts'
 

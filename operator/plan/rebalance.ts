@@ -1,7 +1,8 @@
 /**
- * Implements `spec.rebalanceClients`, which spreads the clients evenly once after each change of
- * the pods. Rebalancing isn't a step of the plan, so it delays neither a repair nor the condition
- * Ready. `status.rebalance` is its only state.
+ * Implements `spec.rebalanceClients`. After each change of the pods, the operator spreads the
+ * clients evenly over the members, one time only. Rebalancing runs independently of the operator's
+ * other steps, so it delays neither a repair nor the condition Ready. Its only state is
+ * `status.rebalance`.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -20,8 +21,8 @@ import { isStale, voterPods } from './world.ts'
 export interface Rebalancing {
   readonly status: RebalanceStatus
   /**
-   * The requests that tell members to close connections in this round. The round is already
-   * included in the count of rounds in `status`.
+   * The requests that tell members to close connections in this round of rebalancing. The round
+   * counter in `status` already includes this round.
    */
   readonly sheds?: readonly PodShed[]
   /** True if the operator should count the connections again soon. */
@@ -43,14 +44,15 @@ const TOO_OLD = 'No client moves, because rebalanceExempt needs members of versi
 const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on that pool."
 
 /**
- * Returns a rebalancing for each group of members that share their clients, or undefined if the
- * spec asks for none.
+ * Returns the state of the rebalancing for each group of members behind one Service. Returns
+ * undefined if `spec.rebalanceClients` is off.
  */
 export function rebalancings(observed: Observed, plan: Plan): readonly Rebalancing[] | undefined {
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
-  // Don't wait for observers that can't start, or clients would never move to those that have
-  // started.
+  // Rebalance even if the operator is still waiting for some observers, as long as it has nothing
+  // else to do. Otherwise one observer that can't start would keep clients from ever moving to the
+  // observers that have started.
   const isQuiet =
     plan.step.step === 'settled' || ['observersReady', 'reportHeldObservers'].includes(plan.rule)
   const isSettled =
@@ -63,8 +65,9 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
 }
 
 /**
- * Whether the ensemble is unsettled only because an overloaded voter lags behind its leader.
- * Rebalancing goes ahead then, because that is exactly when clients must move.
+ * Checks whether the ensemble seems unstable only because it is overloaded, so that a voter lags
+ * behind the leader. Rebalancing isn't postponed in that case, because that is exactly when clients
+ * must move.
  */
 function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
   return (

@@ -1,11 +1,11 @@
 /**
  * When the members can't tell whose data is right, an administrator chooses with `spec.recover`.
  *
- * That field must contain a token from the status, which is a hash of the state of the disks. A
- * recovery gives the chosen member a new identity, which changes the token, so `spec.recover` no
- * longer matches afterwards. So the operator needs no record of past recoveries, and can safely
- * crash at any time. It also never acts on a decision that was made about a different state of the
- * disks.
+ * That field must contain a token from the status. The token is a hash of the state of the disks,
+ * so the operator never acts on a decision that was made about a different state. A recovery gives
+ * the chosen member a new identity, which changes the token, and `spec.recover` then no longer
+ * matches. The operator therefore needs no record of past recoveries, and can safely crash at any
+ * time.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -31,7 +31,7 @@ import {
   voterPods,
 } from './world.ts'
 
-/** A voter's pod whose member has said what its disk holds. */
+/** The pod of a voter that has reported what its disk holds. */
 interface Candidate extends ObservedPod {
   readonly address: string
   readonly disk: DiskAnswer
@@ -43,8 +43,8 @@ export const recover: Rule = ({ observed }) => {
   if (asked === undefined || all.length === 0 || asked.token !== tokenOf(observed)) return undefined
   const named = all.find(pod => pod.name === asked.member)
   if (named === undefined) return undefined
-  // If the named member is serving, use its leader instead, because a follower may lack the newest
-  // acknowledged writes.
+  // If the member in `spec.recover` is serving, recover from its leader instead, because a follower
+  // may lack the newest acknowledged writes.
   const member = isServing(named)
     ? all.find(pod => pod.answer?.role === 'leader' && hasSameHistory(pod, named))
     : named
@@ -58,7 +58,7 @@ export const recover: Rule = ({ observed }) => {
 /**
  * Returns the voters that remain after a recovery, or undefined if the voters don't change. Only
  * voters that are running and have data keep their vote, so that a quorum exists at once. The other
- * members later join again one by one.
+ * members rejoin later, one by one.
  */
 function votersAfter(member: Candidate, all: readonly Candidate[]): readonly PeerId[] | undefined {
   const { voters } = member.disk
@@ -69,15 +69,18 @@ function votersAfter(member: Candidate, all: readonly Candidate[]): readonly Pee
 }
 
 /**
- * Stops all changes during a split. No member is restarted or removed, because it may hold the data
- * that will be chosen.
+ * Blocks all changes while the members are split into two ensembles. No member is restarted or
+ * removed, because it may hold the data that the administrator will choose.
  */
 export const holdSplit: Rule = ({ observed }) => {
   const message = splitDecision(observed)
   return message === undefined ? undefined : refused(TWO_ENSEMBLES, message)
 }
 
-/** Describes the split and its remedy, or returns undefined if the ensemble isn't split. */
+/**
+ * Describes how the members have split into two ensembles, and what to do about it. Returns
+ * undefined if there is no split.
+ */
 export function splitDecision(observed: Observed): string | undefined {
   const what = splitText(observed)
   if (what === undefined) return undefined
@@ -86,8 +89,8 @@ export function splitDecision(observed: Observed): string | undefined {
 }
 
 /**
- * Waits for an administrator's decision. It runs after the repairs that the operator can make by
- * itself.
+ * Waits for an administrator's decision. This rule comes after the rules for repairs that the
+ * operator can make by itself.
  */
 export const awaitDecision: Rule = ({ observed }) => {
   const decision = neededDecision(observed)
@@ -136,8 +139,8 @@ function lostQuorum(observed: Observed): string | undefined {
     const claims = observed.claims.filter(claim => claim.id === id)
     return claims.length === 0 || claims.some(isUnmarked)
   })
-  // A cluster that was recreated with existing disks doesn't know its voters yet, so an empty list
-  // doesn't mean that the quorum is lost.
+  // `voters` is empty if the ZkCluster was recreated with existing disks, and the operator doesn't
+  // know its voters yet. That doesn't mean that the quorum is lost.
   if (voters.length === 0 || voters.length - lost.length >= quorumOf(voters.length))
     return undefined
   if (hasOldVoters(observed)) return 'the old voters are gone'
@@ -195,8 +198,8 @@ export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
 }
 
 /**
- * Whether a recovery is possible. It isn't while the old members of a migration vote or lead,
- * because their disks would have to be considered too.
+ * Checks whether a recovery is possible. During a migration, it is impossible while members of the
+ * old ensemble vote or lead, because a recovery would have to consider their disks too.
  */
 function canRecover(observed: Observed): boolean {
   const { migration } = observed
@@ -219,13 +222,14 @@ function candidates(observed: Observed): readonly Candidate[] {
 }
 
 /**
- * Computes the token for `spec.recover`. Writes to a serving ensemble don't change the token. It
- * starts with a letter, so that YAML doesn't read it as a number.
+ * Computes the token for `spec.recover`. Writes to a serving ensemble don't change the token. The
+ * token starts with a letter, so that YAML doesn't read it as a number.
  *
- * An old decision must not apply a second time. That could happen if absent members come back,
- * serve for a while and leave again, because the remaining disks may then look the same as before.
- * So the token ends with the generation that the ZkCluster had when the token was first offered.
- * Setting `spec.recover` raises the generation, so an outdated token never becomes valid again.
+ * An old `spec.recover` must never trigger a second recovery. A hash of the disks can't prevent
+ * that: if absent members come back, serve for a while and leave again, the remaining disks may
+ * look the same as before. So the token ends with the `metadata.generation` that the ZkCluster had
+ * when the token first appeared in its status. Setting `spec.recover` raises the generation, so
+ * every later token differs from the one that was used.
  */
 function tokenOf(observed: Observed): string {
   const { meta, status } = observed.cluster

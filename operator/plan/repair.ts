@@ -1,5 +1,6 @@
 /**
- * Repairs members: pods of a broken revision, lost disks, members that are starting or stopping.
+ * Repairs members that have a broken pod template or a lost disk, and waits for members that are
+ * starting or stopping.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { names } from '../desired/names.ts'
@@ -24,9 +25,9 @@ import {
 } from './world.ts'
 
 /**
- * Marks the claims of a serving voter as initialized, in case the operator missed that when the
- * voter joined. A voter that serves and votes must have its data, because a member that the
- * configuration lists as a voter never starts on an empty disk.
+ * Marks the PersistentVolumeClaims of a serving voter as initialized, in case the operator missed
+ * that step when the voter joined. A voter that is serving must have its data, because a configured
+ * voter never starts on an empty disk.
  */
 export const markServing: Rule = ({ observed }) => {
   if (!hasClaims(observed)) return undefined
@@ -45,19 +46,19 @@ function servesAsVoter(observed: Observed, { id, answer }: ObservedPod): boolean
 }
 
 /**
- * Whether the claim doesn't count as a voter's disk. That is the case if it isn't known to hold
- * data, or if its data dates from before its member was removed from the ensemble.
+ * Checks whether the operator still has to mark the PersistentVolumeClaim as holding a voter's
+ * data. That is the case if the claim has no such mark, or if its member has been removed from the
+ * ensemble since the claim was marked.
  */
 export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
   return initialized === undefined || leftAt !== undefined
 }
 
 /**
- * Repairs a voter that has lost its disk. Such a voter has forgotten which writes it acknowledged.
- * If it voted with an empty disk, committed writes could be lost. So the operator first removes it
- * from the configuration, and it then starts empty and joins like a new member. Until it is
- * removed, the member waits, because node/config/pod.ts doesn't start a listed voter on an empty
- * disk.
+ * Repairs a voter that has lost its disk. Such a voter has forgotten which writes it acknowledged,
+ * so committed writes could be lost if it voted. The operator therefore removes it from the
+ * configuration first. The member then starts empty, and joins like a new one. Until the removal,
+ * the member waits, because node/config/pod.ts doesn't start a configured voter on an empty disk.
  */
 export const lostDisk: Rule = ({ observed }) => {
   const lost = lostDisks(observed)
@@ -78,7 +79,10 @@ export const lostDisk: Rule = ({ observed }) => {
   return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${remedy}`)
 }
 
-/** Pods of voters whose claims are not known to hold their data. */
+/**
+ * Returns the pods of voters that seem to have lost their disk, because one of their
+ * PersistentVolumeClaims isn't marked as holding data.
+ */
 export function lostDisks(observed: Observed): readonly ObservedPod[] {
   if (!hasClaims(observed) || !isInitialized(observed)) return []
   const voters = new Set(knownVoters(observed).map(each => each.id))
@@ -98,8 +102,9 @@ export function lostText(pods: readonly { readonly name: string }[]): string {
 }
 
 /**
- * Describes claims with data that were deleted while their voters run, if there are any. Kubernetes
- * removes each one when its pod stops.
+ * Returns a message about the PersistentVolumeClaims that hold data and were deleted while their
+ * voters are running. Kubernetes removes each of them when its pod stops. Returns undefined if
+ * there are none.
  */
 export function deletedClaims(observed: Observed): string | undefined {
   const pods = new Set(voterPods(observed).map(pod => pod.ordinal))
@@ -111,8 +116,8 @@ export function deletedClaims(observed: Observed): string | undefined {
 }
 
 /**
- * Reports deleted claims that are still in use. This rule runs after the rolling restart, because
- * restarting an affected voter gives it a new disk anyway.
+ * Reports PersistentVolumeClaims that were deleted but are still in use. This rule runs after the
+ * rolling restart, because restarting an affected voter gives it a new disk anyway.
  */
 export const reportDeletedClaims: Rule = ({ observed }) => {
   const deleted = deletedClaims(observed)
@@ -124,19 +129,19 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Restarts a broken pod that has an outdated template, without waiting for its turn in the rolling
- * restart. The pod isn't serving anyway, and the newer template may repair it.
+ * Restarts a broken pod that has an outdated template, without waiting for the rolling restart to
+ * reach it. The pod isn't serving anyway, and the newer template may repair it.
  *
  * The rule does nothing if a pod with the newer template is broken too, or if a pod is missing,
- * because the template then isn't known to work. It must run before `lostDisk`, which waits until
- * all other members are settled.
+ * because the newer template then isn't known to work. The rule must run before `lostDisk`, which
+ * would otherwise wait for the broken pod to become healthy.
  */
 export const restartUnreadyFirst: Rule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isTerminating)) return undefined
   if (voters.length < (voterSetOf(observed)?.replicas ?? 0)) return undefined
-  // Ignore voters that have lost their disk. They don't start with any template, so they say
+  // Ignore voters that have lost their disk. They wouldn't start with any template, so they say
   // nothing about whether the new template works.
   const waiting = new Set(lostDisks(observed))
   const isProven = voters
@@ -157,16 +162,18 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
 }
 
 /**
- * How long a healthy member takes at most to follow a leader, unless it has a lot of data to copy.
+ * The longest time that a healthy member needs to start following a leader, unless it has a lot of
+ * data to copy.
  */
 const FOLLOWS_MS = 60_000
 
 /**
- * Whether a pod is broken enough to restart. While there is no leader, a member that still answers
- * gets more time. It may only be waiting for a quorum, and that quorum may need its vote.
+ * Checks whether a pod is so broken that it should be restarted. While there is no leader, a member
+ * that still answers the operator gets more time before it counts as broken. That member may just
+ * be waiting for a quorum, and the others may need its vote to form one.
  *
- * With ephemeral storage, a restart loses the member's data. The pod is then restarted only if the
- * others serve without it, or if it is the only voter.
+ * With ephemeral storage, a restart loses the member's data. The pod then counts as broken only if
+ * the other members are serving without it, or if it is the only voter.
  */
 function isBroken(observed: Observed, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod

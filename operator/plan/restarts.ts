@@ -1,7 +1,7 @@
 /**
- * Restarts on request. The pod template holds the time of the last request, so a later request
- * makes the pods outdated. Removing the annotation, recreating the ZkCluster or rolling back the
- * template doesn't cause a restart.
+ * Handles restarts that a user requests. The pod template holds the time of the last request, so a
+ * newer request makes the pods outdated. No restart is caused by removing the `restartedAt`
+ * annotation, by recreating the ZkCluster or by rolling back the template.
  */
 import { parseTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -22,8 +22,8 @@ export function restartAsked(observed: Observed): string | undefined {
 /** When `kubectl rollout restart` was last run for each StatefulSet. */
 export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
-  // Process the StatefulSets after the pods. If two values aren't both valid times, the one
-  // processed last wins, and that should be the StatefulSet's.
+  // Process the StatefulSets after the pods. If either of two values isn't a valid time, `later`
+  // picks the one processed last, and that should be the StatefulSet's value.
   const pods = observed.pods.map(({ set, restartedAt }) => ({ name: set, restartedAt }))
   for (const { name, restartedAt } of [...pods, ...observed.sets.values()]) {
     const latest = later(restarts.get(name), restartedAt)
@@ -33,8 +33,8 @@ export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
 }
 
 /**
- * Returns the later of two times. Users may also write text that isn't a time, in which case `next`
- * wins.
+ * Returns the later of two times. The values come from users, so they may not be valid times. If
+ * either one is invalid, the result is `next`.
  */
 function later(known: string | undefined, next: string | undefined): string | undefined {
   if (next === undefined) return known

@@ -3,9 +3,10 @@ import { restoredClaims } from '../desired/restored-claims.ts'
 import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
 /**
- * Creates the first voter's claims from the snapshot, once, before any other object. The claim
- * templates don't name the snapshot, so a disk that is lost later comes back empty, and its member
- * never votes with old data.
+ * Creates the first voter's PersistentVolumeClaims from the VolumeSnapshot. This happens once,
+ * before any other object is created. The StatefulSet's claim templates don't name the snapshot. So
+ * if a disk is lost later, its replacement is empty, and the member never votes with the snapshot's
+ * old data.
  */
 export const restore: Rule = ({ observed, desired }) => {
   const { cluster, claims } = observed
@@ -16,14 +17,15 @@ export const restore: Rule = ({ observed, desired }) => {
     const found = claims.find(claim => claim.name === manifest.metadata.name)
     return found?.restoredFrom !== from
   })
-  // If no claim is missing, there is nothing to do. That includes a cluster that was recreated with
-  // disks restored from this snapshot, which hold newer data by now.
+  // If all PersistentVolumeClaims have been restored, there is nothing to do. That is also the case
+  // if a cluster is recreated on disks that were once restored from this snapshot. Those disks hold
+  // newer data by now.
   const [first] = missing
   if (first === undefined) return undefined
   if (voterSetOf(observed) !== undefined) {
     if (isInitialized(observed)) return undefined
-    // We get here if the restored claim was deleted, because the StatefulSet then replaces it with
-    // an empty claim.
+    // We get here if the PersistentVolumeClaim that was restored from the snapshot has been
+    // deleted, and the StatefulSet has replaced it with an empty one.
     const what = `claim ${first.manifest.metadata.name} does not come from the snapshot ${first.from}`
     const way = 'delete the ZkCluster and its claims, and apply it again'
     return refused('ClaimInTheWay', `${what}, and no member has data: ${way}`)
@@ -37,8 +39,8 @@ export const restore: Rule = ({ observed, desired }) => {
       `claim ${old.name} holds the data of an earlier cluster: ${way}`,
     )
   }
-  // The cluster existed before and has lost all its disks. Don't restore automatically, because an
-  // administrator must decide what to do.
+  // If the status says `initialized`, the cluster has run before and has lost all its disks. Don't
+  // restore automatically, because an administrator must decide what to do.
   if (cluster.status.initialized === true) return undefined
   const from = missing.map(claim => claim.from).join(' and ')
   const message = `the first voter starts from the snapshot ${from}`

@@ -45,13 +45,13 @@ export const roll: Rule = ({ observed, gate }) => {
 }
 
 /**
- * Waits for `canarySeconds` after the first voter has got the new template, so that a bad template
- * stops only that voter.
+ * Waits for `canarySeconds` after the first voter has restarted with the new template. That way, a
+ * bad template takes down only that voter.
  */
 function canaryOf(observed: Observed): Step | undefined {
   const { canarySeconds } = observed.cluster.spec.update
-  // Check explicitly whether the wait is turned off. `canaryMs` is negative if the node's clock is
-  // slightly ahead, so the comparison below would wait even with a limit of 0.
+  // A value of 0 turns the wait off. The comparison below isn't enough for that, because `canaryMs`
+  // is negative if the Kubernetes node's clock is slightly ahead.
   if (canarySeconds === 0) return undefined
   const [first, ...others] = voterPods(observed).filter(pod => !isStale(observed, pod))
   if (first === undefined || others.length > 0) return undefined
@@ -60,8 +60,8 @@ function canaryOf(observed: Observed): Step | undefined {
 }
 
 /**
- * Waits until the StatefulSet controller has processed the new template. Until then `roll`, which
- * runs before this rule, can't tell which pods are outdated.
+ * Waits until the StatefulSet controller has processed the new pod template. Until then, the rule
+ * `roll` can't tell which pods are outdated. `roll` runs before this rule.
  */
 export const awaitTemplate: Rule = ({ observed }) => {
   const message = unseenTemplate(observed)
@@ -87,8 +87,8 @@ function restart(observed: Observed, pod: ObservedPod): Step {
 }
 
 /**
- * Chooses the next leader. It prefers an up-to-date follower on a node that isn't being drained,
- * and otherwise takes any follower.
+ * Chooses the next leader among the ready followers. It prefers a follower on a node that isn't
+ * being drained. Its second preference is a follower that already runs the current pod template.
  */
 export function successorOf(observed: Observed, leader: LeadingPod): ObservedPod | undefined {
   const followers = voterPods(observed).filter(
@@ -117,9 +117,10 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
 }
 
 /**
- * Restarts pools in batches of `maxUnavailable`. An observer that fails stops all further restarts.
- * An observer that is only waiting for room doesn't count as failed, because that says nothing
- * about the new template. Nor does such an observer delay the restart of the voters.
+ * Restarts the observers of each pool in batches of `maxUnavailable`. If an observer fails, all
+ * further restarts stop. An observer that is only waiting for room on a node or in a quota doesn't
+ * count as failed, because that wait doesn't show that the new pod template is broken. Such an
+ * observer doesn't delay the restart of the voters either.
  */
 function rollObservers(observed: Observed): Step | undefined {
   for (const resource of observed.pools) {
@@ -146,8 +147,9 @@ function rollObservers(observed: Observed): Step | undefined {
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
     const found = observed.sets.get(set)
-    // If there is no spare room, only restart pods whose replacement fits in their place. A larger
-    // pod wouldn't start, and the pool would lose one observer after another.
+    // If some observers are already waiting for room on a node or in a quota, restart a pod only if
+    // its replacement needs no more resources than the old pod frees. A larger pod wouldn't start,
+    // and the pool would lose one observer after another.
     const next =
       broken ??
       due.find(pod => waiting.length === 0 || fitsInPlaceOf(found?.footprint, pod.footprint))
@@ -171,7 +173,10 @@ function rollObservers(observed: Observed): Step | undefined {
   return undefined
 }
 
-/** Reports the outdated observers that `rollObservers` hasn't restarted. */
+/**
+ * Reports outdated observers whose restart is on hold because Kubernetes has no room for the new
+ * pods of their pool.
+ */
 export const reportHeldObservers: Rule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const held = observed.pods.filter(
@@ -184,12 +189,18 @@ export const reportHeldObservers: Rule = ({ observed }) => {
   )
 }
 
-/** Whether any member still has to restart. If none does, an unready observer holds nothing up. */
+/**
+ * Whether any member still has to restart. If none does, there is no need to wait for an unready
+ * observer.
+ */
 function hasWork(observed: Observed): boolean {
   return observed.pods.some(pod => reasonToRestart(observed, pod) !== undefined)
 }
 
-/** When the leader's node is being drained, leadership moves before the pod is evicted. */
+/**
+ * Moves the leadership to another voter when the leader's Kubernetes node is being drained, before
+ * the leader's pod is evicted.
+ */
 export const drain: Rule = ({ observed, gate }) => {
   if (!gate.isSettled || gate.leader.old !== undefined) return undefined
   if (gate.leader.isNodeClosed !== true) return undefined

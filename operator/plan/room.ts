@@ -1,20 +1,23 @@
 /**
  * Makes room for voters, because observers and the archiver must not keep a voter from running.
+ * "Room" means free capacity on a node or in a resource quota.
  *
  * While a voter has no node, the operator removes the cluster's other pending pods, so that they
- * can't take the room that the voter needs. Running pods are best left to the scheduler, which
- * preempts exactly the right one if the voters have a higher priority. The operator stops only pods
- * that the scheduler would never preempt: pods that use up a quota, and pods on a suitable node
- * whose priority is at least as high as the voter's. Autoscaled observers stop one by one, and the
- * archiver stops last. As soon as the voter has a node, all of these pods are created again, and
- * wait for room themselves.
+ * can't take the room that the voter needs. Running pods are best left to the scheduler. If the
+ * voters have a higher priority, the scheduler preempts exactly the right pod. The operator stops
+ * only pods that the scheduler would never preempt:
+ * - pods that use up a quota
+ * - pods that run on a node that the voter could use, and have at least the voter's priority
+ *
+ * Autoscaled observers are stopped one by one, and the archiver is stopped last. As soon as the
+ * voter has a node, all of these pods are created again, and wait for room themselves.
  *
  * Only the scheduler knows whether a pod fits, so an attempt to make room may fail. In that case
  * the stopped pods are also created again. Otherwise a voter that fits nowhere would keep the
  * archiver stopped, and there would be no more backups.
  *
- * `status.room` is the only state. It records limits for the number of pods, which the rules
- * `pools` and `archiver` apply in the next reconciliation.
+ * `status.room` is the only state. It records limits for the number of pods. The rules `pools` and
+ * `archiver` apply these limits in the next reconciliation.
  */
 import { defined } from '../../lib/base/defined.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
@@ -34,8 +37,9 @@ import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world
  */
 const STEP_MS = 15_000
 /**
- * The operator waits this long instead of STEP_MS if a pod is slow to stop. If no pod is left to
- * stop, it also waits this long before it gives up the attempt to make room.
+ * The pause before the next pod is stopped, if the previous pod is still stopping. Otherwise
+ * STEP_MS applies. If no pod is left to stop, the operator also waits this long before it gives up
+ * making room for the voter.
  */
 const PATIENCE_MS = 60_000
 /**
@@ -51,7 +55,7 @@ interface WaitingVoter {
   readonly unscheduled: Unscheduled | undefined
 }
 
-/** A pod that competes with voters for room: an observer or the archiver. */
+/** A pod that competes with voters for cluster capacity: an observer or the archiver. */
 interface Rival {
   readonly name: string
   readonly ordinal: number
@@ -62,18 +66,16 @@ interface Rival {
 /** The StatefulSet of a pool, or the Deployment of the archiver. */
 interface Workload {
   readonly name: string
-  /**
-   * The number of pods in the workload, capped by the limit of the current attempt to make room.
-   */
+  /** The workload's number of pods, capped by `roomLimit`. */
   readonly replicas: number
   /**
-   * Like `replicas`, but not counting pods at the end of the range of ordinals that are still
-   * waiting for room.
+   * `replicas` minus the pods that are still waiting for capacity. Only pods at the end of the
+   * ordinal range are subtracted, because a StatefulSet shrinks from that end.
    */
   readonly placed: number
   /**
-   * The number of pods that the user always wants. Running pods with an ordinal below it are never
-   * stopped.
+   * The minimum number of pods that the user has asked for. Running pods with an ordinal below this
+   * number are never stopped.
    */
   readonly fixed: number
   readonly pods: readonly Rival[]
@@ -87,10 +89,13 @@ export function roomLimit(observed: Observed, workload: string): number {
 }
 
 /**
- * After an attempt to make room for a voter has failed, returns the size beyond which a pool must
- * not grow, if any. The limit applies to a pool that has fewer observers than the user always
- * wants. The operator never stops such observers, so if a new one took the room that the voter
- * needs, the voter would never get that room back.
+ * Returns the size beyond which an observer pool must not grow, or undefined if there is no such
+ * limit. The limit applies while a voter still waits for capacity after an attempt to make room for
+ * it has failed.
+ *
+ * It affects only a pool that is below its minimum size (`fixedReplicas`). The operator never stops
+ * the observers that make up this minimum. So if such an observer started and took the capacity
+ * that the voter needs, the voter would never get it.
  */
 function heldReplicas(observed: Observed, workload: string): number | undefined {
   const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
@@ -102,7 +107,7 @@ function heldReplicas(observed: Observed, workload: string): number | undefined 
   return mayNeedRoom && set.replicas < fixedReplicas(pool) ? set.replicas : undefined
 }
 
-/** The next `status.room`. It is the same object as before if nothing changes. */
+/** Computes the new value of `status.room`. Returns the existing object if nothing changes. */
 export function roomStatus(observed: Observed): RoomStatus | undefined {
   const { spec, status } = observed.cluster
   const voters = waitingVoters(observed)
@@ -142,9 +147,9 @@ function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus):
 }
 
 /**
- * The voters that need room on a node. A voter that is still stopping is included, because another
- * pod could take the room that it is about to free. A voter that is tied to a failed node or zone
- * doesn't count, because room elsewhere wouldn't help it.
+ * Returns the voters that are waiting for capacity on a node. A voter whose pod is still stopping
+ * is included, because another pod could take the capacity that it frees. A voter that can run only
+ * on a failed node or in a failed zone is left out, because capacity elsewhere wouldn't help it.
  */
 function waitingVoters(observed: Observed): readonly WaitingVoter[] {
   const set = voterSetOf(observed)
@@ -162,8 +167,8 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
 }
 
 /**
- * Returns the workloads in the order in which their pods are stopped. Dedicated pools come after
- * shared ones, because their clients can't use other members.
+ * Returns the observer pools and the archiver, in the order in which their pods are stopped. Pools
+ * with `spec.dedicated` come after the other pools, because their clients can't use other members.
  */
 function workloadsOf(observed: Observed): readonly Workload[] {
   const pools = observed.pools
@@ -196,8 +201,8 @@ function limitOf({ name, placed }: Workload): RoomLimit {
 }
 
 /**
- * Returns the limits that stop one more pod. Limiting a StatefulSet also stops all its pods with
- * higher ordinals.
+ * Chooses the next pod to stop, and returns the new limits on the workloads' replicas that will
+ * stop it. If that pod belongs to a StatefulSet, all pods with higher ordinals stop too.
  */
 function nextStop(
   observed: Observed,
@@ -218,8 +223,9 @@ function nextStop(
 }
 
 /**
- * Whether the operator should stop this pod for the voter. That is the case if stopping it could
- * make room, and the scheduler won't preempt it by itself.
+ * Checks whether the operator should stop `pod` to make room for the waiting voter. It should if
+ * that could free the capacity that the voter needs, unless the scheduler will preempt the pod
+ * anyway.
  */
 function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolean {
   const shortage = shortageIn(voter.problem)
@@ -233,8 +239,8 @@ function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolea
 }
 
 /**
- * Reports that the operator is making room for a voter, or which observers the user would have to
- * give up for it.
+ * Reports that the operator is making room for a voter. If only observers that belong to a pool's
+ * minimum size are in the way, it reports which settings the user would have to lower.
  */
 export const awaitRoom: Rule = ({ observed }) => {
   const voter = waitingVoters(observed).find(each => shortageIn(each.problem) !== undefined)

@@ -48,8 +48,8 @@ export const BUSY_PERCENT = 30
 const SATURATED_PERCENT = 90
 const SLOW_FLUSH_MS = 500
 /**
- * The CPU pressure from which a member's flush times no longer prove that its disk is slow. A
- * member that is so short of CPU takes long to notice that a flush has ended.
+ * At this CPU pressure or above, long flush times don't prove that a member's disk is slow. A
+ * member that is short of CPU takes a long time to notice that a flush has ended.
  */
 const STARVED_PERCENT = 50
 /**
@@ -59,14 +59,17 @@ const STARVED_PERCENT = 50
 const EXEMPT_PERCENT_MAX = 75
 
 /**
- * Whether a member is saturated, in which case its load doesn't show how much more its clients
- * would ask for.
+ * Checks whether a member with this utilization is saturated. The clients of a saturated member may
+ * want to send far more requests than its measured load shows.
  */
 export function isSaturated(percent: number): boolean {
   return percent >= SATURATED_PERCENT
 }
 
-/** Why the pool should not grow although `demand` is too high. Undefined if it should grow. */
+/**
+ * Returns the reason not to add observers to the pool, even though `demand` is too high. Returns
+ * undefined if the pool should grow.
+ */
 export function obstacleToGrowth(
   observed: Observed,
   group: ClientGroup,
@@ -99,10 +102,10 @@ function isWriteHeavy({ percent, writePercent }: Demand): boolean {
 }
 
 /**
- * Whether the last scale-up had no effect. To count as effective, it must raise the throughput or
- * lower the utilization by at least a quarter of the growth in members: for example, by 10 % if the
- * number of members grew by 40 %. If the load has changed since the scale-up, its effect isn't
- * judged.
+ * Checks whether the last scale-up had no effect. To count as effective, it must raise the read
+ * throughput or lower the utilization. The improvement must be at least a quarter of the relative
+ * growth in members. For example, 40 % more members must bring a 10 % improvement. Returns false if
+ * the read throughput has halved, because the loads are then not comparable.
  */
 function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
   const before = status.autoscaling?.baseline
@@ -116,8 +119,8 @@ function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): bool
 }
 
 /**
- * Explains a high load or latency that the autoscaler deliberately doesn't react to. Returns
- * undefined if there is none.
+ * Explains a high load or latency for which the autoscaler deliberately adds no observers. Returns
+ * undefined if there is no such problem.
  */
 export function otherTrouble(
   observed: Observed,

@@ -1,4 +1,4 @@
-/** Computes how many observers each target of `autoscaling` needs right now. */
+/** Computes how many observers are needed right now to meet each target in `autoscaling`. */
 import type { ZkObservers } from '../api/objects.ts'
 import {
   type ClientGroup,
@@ -19,7 +19,7 @@ export interface Need {
   readonly replicas: number
   /** An explanation for users, as a clause that states the measured value and its target. */
   readonly why: string
-  /** The load that more observers would have to relieve. */
+  /** The measured load of the members, which additional observers are meant to reduce. */
   readonly demand?: Demand | undefined
 }
 
@@ -28,14 +28,17 @@ export interface Need {
  * the target. The margin keeps the pool from shrinking and growing in turns.
  */
 const SCALE_DOWN_SHARE = 0.85
-/** If writes cause more than this share of the load, observers only add work for the leader. */
+/**
+ * If writes cause more than this share of the load, adding observers doesn't help. They would only
+ * add work for the leader.
+ */
 const MOSTLY_WRITES = 0.8
 /**
  * Once the read latency is below this fraction of its limit, it no longer prevents a scale-down.
  */
 const LOW_LATENCY_SHARE = 0.5
 
-/** Returns what each target needs, with the largest need first. */
+/** Returns the number of observers that each autoscaling target calls for, largest first. */
 export function needsOf(group: ClientGroup, pool: ZkObservers): readonly Need[] {
   return [byUtilization, byGroupConnections, byOwnConnections, byLatency]
     .flatMap(need => need(group, pool) ?? [])
@@ -54,9 +57,9 @@ function byUtilization(group: ClientGroup, pool: ZkObservers): Need | undefined 
   }
   const why = `utilization is ${Math.round(demand.percent)}%, and the target is ${target}%`
   const need = (replicas: number): Need => ({ target: 'utilization', replicas, why, demand })
-  // While a member restarts, its clients raise the load on the other members. Multiply that load
-  // only by the number of serving members, so that a restart doesn't look like a need for another
-  // observer.
+  // While a member restarts, its clients raise the load on the other members. So compute the total
+  // load as the load per member times the number of members that are serving. If the restarting
+  // member were counted too, the pool would seem to need another observer.
   const serving = group.pods.filter(pod => pod.isReady || pod.answer?.isServing === true).length
   const others = group.size - now
   if (exceeds(demand.percent, target)) {
@@ -90,9 +93,9 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
   if (target === undefined) return undefined
   const connections = connectionsOf(podsOf(group, pool))
   const why = `there are ${connections} connections, and the target is ${target} per observer`
-  // Ask for no observers at all if one would be enough for the connections. The last observer
-  // always has some clients, so it could otherwise never be removed. `minReplicas` decides whether
-  // it stays.
+  // Return 0 replicas if one observer would be enough for the connections. The last observer always
+  // has some clients, so rounding up would never give 0, and the pool could never become empty.
+  // `minReplicas` decides whether the last observer stays.
   return {
     target: 'connections',
     replicas: connections > target ? Math.ceil(connections / target) : 0,

@@ -1,8 +1,8 @@
 /**
- * Up to 0.4.0, `placement.affinity` replaced the anti-affinity of `separateNodes`. StatefulSets
- * from those versions may therefore lack the anti-affinity. Adding it restarts their members, and a
- * voter that shares its node with another voter may then fit on no node. So the operator adds the
- * anti-affinity only when that is safe and worth a restart.
+ * Up to version 0.4.0, setting `placement.affinity` turned off the anti-affinity of
+ * `separateNodes`. StatefulSets from those versions may therefore lack the anti-affinity. Adding it
+ * restarts their members. If two voters share a node, there may then be no node on which one of
+ * them can run. So the operator adds the anti-affinity only when that is safe and worth a restart.
  */
 import { canonical, type Labels } from '../api/manifest.ts'
 import type { Placement } from '../api/types.ts'
@@ -31,8 +31,8 @@ function groupsOf({ cluster: { meta, spec }, pools }: Observed): readonly Group[
 }
 
 /**
- * Returns the StatefulSets whose pods get only the user's affinity for now, without the
- * anti-affinity of `separateNodes`. `image` is the image that new pods will run.
+ * Returns the StatefulSets to which the anti-affinity of `separateNodes` isn't added yet. Their
+ * pods get only the user's own affinity. `image` is the image that new pods will run.
  */
 export function postponedSeparations(observed: Observed, image: string): ReadonlySet<string> {
   const postponed = groupsOf(observed).filter(group => isPostponed(observed, group, image))
@@ -54,7 +54,8 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
   }
   const nodes = new Set(pods.flatMap(pod => pod.node ?? []))
   const isVoters = group.set === names.voters(observed.cluster.meta.name)
-  // Also count voters that have no pod right now, because their volumes may share a node too.
+  // Also count voters that have no pod right now. Such a voter's volume may tie it to a node that
+  // another voter uses.
   const needed = Math.max(
     pods.length,
     set?.replicas ?? 0,

@@ -6,8 +6,9 @@ import type { Observed } from '../ports/observed.ts'
 import { voterSetOf } from './world.ts'
 
 /**
- * Lists the folders into which members have moved data that the ensemble doesn't serve. For a voter
- * that doesn't answer, its last report is kept, because its disk still holds the folders.
+ * Lists the folders into which members have moved data that the ensemble doesn't serve. If a voter
+ * doesn't answer, the folders that it last reported stay in the list, because they are still on its
+ * disk.
  */
 export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
   const set = voterSetOf(observed)

@@ -10,9 +10,10 @@ import { canStartAgain } from './tls-secrets.ts'
 import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
 
 /**
- * Cleans up after a removed voter: marks its disk as outdated, removes its pod, then deletes its
- * claim if the policy says so. Without the mark, a later member could start on the kept disk and
- * use the outdated configuration on it.
+ * Cleans up after a voter has been removed. It marks the voter's disk as outdated and removes the
+ * pod. It then deletes the PersistentVolumeClaim, unless the spec says to retain it. Without the
+ * mark, a later member could start on a retained disk and use the outdated configuration on that
+ * disk.
  */
 export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
   const { committed, cluster } = observed
@@ -46,13 +47,16 @@ function isMember(observed: Observed, id: number): boolean {
   return committedMember(observed, id) !== undefined
 }
 
-/** The committed voter with the highest id, if there are more than the spec wants. */
+/**
+ * Returns the voter to remove next, which is the one with the highest id in the committed
+ * configuration. Returns undefined unless there are more voters than the spec asks for.
+ */
 export function victim(
   observed: Observed,
 ): ObservedPod | { readonly id: number; readonly name: string } | undefined {
   const { committed, cluster } = observed
-  // During a migration, the voters may include old members, so their number can't be compared with
-  // the spec.
+  // During a migration, the voters may include members of the old ensemble. So the number of voters
+  // can't be compared with the number in the spec.
   if (committed === undefined || observed.migration !== undefined) return undefined
   const ids = votersOf(committed).map(member => member.id)
   const id = Math.max(...ids)
@@ -62,7 +66,10 @@ export function victim(
   return voterPods(observed).find(pod => pod.id === id) ?? { id, name }
 }
 
-/** Removes a surplus voter that is down. Only the other voters need to be settled for that. */
+/**
+ * Removes a voter that the spec no longer asks for, if that voter is down. This only requires that
+ * the other voters are in sync with a stable leader.
+ */
 export const shrinkDead: Rule = ({ observed }) => {
   const dead = victim(observed)
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
@@ -74,7 +81,8 @@ export const shrinkDead: Rule = ({ observed }) => {
 }
 
 /**
- * Removes former voters that a recovery has left as observers, if the spec no longer wants them.
+ * Removes former voters that a recovery has turned into observers, if their ids are too high for
+ * the number of voters in the spec.
  */
 export const removeDemoted: Rule = ({ observed, gate: open }) => {
   if (!open.isSettled) return undefined
@@ -97,8 +105,9 @@ export const shrink: Rule = world => {
       step: 'passLead',
       from: leader,
       to: successorOf(observed, leader)?.id,
-      // If the hand-over fails, restart the leader only if its pod can start again. It is still a
-      // voter, so with two voters there is no leader until it is back.
+      // If the leadership transfer fails, restart the leader, but only if its pod can start again.
+      // The leader is still a voter at this point. So an ensemble of two voters can't elect a new
+      // leader until that pod is back.
       thenRestart: canStartAgain(world),
       message: `transferring leadership away from ${leader.name} before removing it`,
     }

@@ -6,7 +6,10 @@ import type { Observed } from '../ports/observed.ts'
 
 export const TWO_ENSEMBLES = 'TwoEnsembles'
 
-/** Describes the split, or returns undefined if there is none. */
+/**
+ * Returns a message that says how the ensemble has split into parts with separate leaders. Returns
+ * undefined if it hasn't split.
+ */
 export function splitText(observed: Observed): string | undefined {
   const witness = observed.pods.find(({ answer }) => answer?.split !== undefined)
   if (witness !== undefined && (observed.split?.length ?? 0) < 2) {

@@ -5,11 +5,17 @@ import { isCommittedVoter, listed, voterPods } from './world.ts'
 export interface SharedPlace {
   readonly reason: 'SharedNode' | 'SharedZone'
   readonly text: string
-  /** False if the spec allows voters to share this node or zone. */
+  /**
+   * True if the spec asks for the separation that is missing: separate nodes for `SharedNode`, or
+   * separate zones for `SharedZone`.
+   */
   readonly isUnwanted: boolean
 }
 
-/** A node or zone that holds more synchronised voters than the ensemble can lose (`margin`). */
+/**
+ * Finds a node or zone that holds more than `margin` synchronised voters. `margin` is the number of
+ * voters that the ensemble can afford to lose.
+ */
 export function sharedPlace(observed: Observed, margin: number): SharedPlace | undefined {
   const { separateNodes, separateZones } = observed.cluster.spec.placement
   const synced = voterPods(observed).filter(

@@ -72,8 +72,9 @@ export function clusterStatus(
     ...defined({
       leader: leader?.name,
       version: versions.size === 1 ? version : undefined,
-      // Keep the last known version, because the operator uses it to decide whether to trust the
-      // next leader (observe/leaders.ts).
+      // If the operator can't see a committed configuration, keep the last known configuration
+      // version. The operator needs that version to decide whether to trust the next leader
+      // (observe/leaders.ts).
       configVersion: committed ? hex(committed.version) : cluster.status.configVersion,
       dataSize: leastSize(observed, 'data'),
       logSize: leastSize(observed, 'log'),
@@ -145,15 +146,19 @@ function memberStatus(
     ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
-    // The lag can be computed only if the member and the leader report zxids of the same epoch, and
-    // a follower reports a new epoch only after the first write in it. Members are asked one after
-    // the other, so a follower may report a higher zxid than its leader. That counts as no lag.
+    // The lag can be computed only if the member and the leader report zxids of the same epoch.
+    // They don't after an election, because a follower reports the old epoch until the first write.
+    // A follower may also report a higher zxid than the leader, because the operator doesn't ask
+    // them at the same instant. That counts as a lag of 0.
     ...(isSameEpoch ? { lag: Math.max(0, counterOf(lead.zxid) - counterOf(answer.zxid)) } : {}),
     version: answer.version,
   }
 }
 
-/** The status of a pool that the operator cannot manage: no such cluster, or too many pools. */
+/**
+ * Returns the status of a pool that the operator can't manage, because its cluster doesn't exist or
+ * has too many pools.
+ */
 export function orphanStatus(
   pool: ZkObservers,
   reason: 'ClusterNotFound' | 'NoFreeIds',
@@ -197,8 +202,8 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
 }
 
 /**
- * The condition Ready of a pool. A pool isn't Ready while its pods still have to restart, because
- * tools that wait for Ready after a change expect the change to be complete.
+ * Returns the Ready condition of a pool. A pool isn't Ready while its pods still have to restart.
+ * Tools wait for Ready after a change, and then assume that the change is complete.
  */
 function poolReadiness(
   observed: Observed,
@@ -224,7 +229,10 @@ function poolReadiness(
     : { status: 'True', reason: 'Ready', message: `${ready} observers are ready` }
 }
 
-/** The load behind the cluster's Service, and a summary of each pool's autoscaler. */
+/**
+ * Returns the status fields about scaling: the load on the members behind the cluster's Service,
+ * and a summary of each pool's autoscaler.
+ */
 function scalingStatus(
   observed: Observed,
   { desired }: Plan,

@@ -31,20 +31,26 @@ export interface PodShed extends ShedRequest {
 /** An object in the cluster's namespace. */
 type OwnObject = Omit<ObjectRef, 'namespace'>
 
-/** A claim whose file system grows when its pod restarts. */
+/** A PVC whose file system will grow when its pod restarts. */
 export interface GrowingClaim extends ClaimRef {
   readonly requested: string
 }
 
-/** Why a member is restarted: the reason of the event. */
+/** Why a member is restarted. The value is used as the `reason` of the Kubernetes event. */
 type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
 
-/** A change of a Secret of managed TLS. Omitted fields keep their current values. */
+/**
+ * A change to one of the TLS Secrets that the operator manages. Omitted fields keep their current
+ * values.
+ */
 export interface CertificateChange {
   /** The Secret to write. If no version is given, it must not exist yet. */
   readonly secret: { readonly name: string; readonly resourceVersion?: string }
   readonly annotations?: Labels
-  /** A new key and certificate: for the members if `member` is given, and otherwise for a CA. */
+  /**
+   * If set, a new key and certificate are created. If `member` is given, the certificate is one for
+   * the members. Otherwise it is a CA certificate.
+   */
   readonly create?: {
     readonly fromMs: number
     readonly untilMs: number
@@ -73,8 +79,8 @@ type Action =
     }
   | { readonly step: 'remove'; readonly object: OwnObject }
   /**
-   * Marks that these disks hold data of the ensemble. With `set`, it also marks that the ensemble
-   * exists.
+   * Marks these PVCs as holding data of the ensemble. If `set` is given, that StatefulSet is marked
+   * too, to record that the ensemble exists.
    */
   | {
       readonly step: 'markInitialized'
@@ -82,9 +88,10 @@ type Action =
       readonly set: { readonly name: string; readonly uid: string } | undefined
     }
   /**
-   * Records on these claims that their data dates from before their member was removed from the
-   * ensemble. If `version` is omitted, the member is still following the ensemble, and the step
-   * only stops its disk from counting as a voter's disk.
+   * Marks these PVCs as outdated, because their member has been removed from the ensemble.
+   * `version` is the version of a configuration without that member. Omit it if the member still
+   * follows the ensemble. The PVCs then stop counting as a voter's disk, but aren't marked as
+   * outdated.
    */
   | { readonly step: 'markLeft'; readonly claims: readonly ClaimRef[]; readonly version?: bigint }
   | {
@@ -94,7 +101,8 @@ type Action =
       readonly reason: RestartReason
     }
   /**
-   * Hands over the leadership. With `thenRestart`, the leader is restarted if the hand-over fails.
+   * Makes the leader `from` hand over its leadership. If the hand-over fails and `thenRestart` is
+   * true, that leader is restarted.
    */
   | {
       readonly step: 'passLead'
@@ -124,7 +132,7 @@ type Action =
        */
       readonly token: string | undefined
     }
-  /** Changes the annotations of a claim. Null removes an annotation. */
+  /** Changes the annotations of a PVC. A null value removes an annotation. */
   | {
       readonly step: 'annotateClaim'
       readonly claim: ClaimRef
@@ -154,8 +162,8 @@ type Action =
       readonly step: 'releasePods'
       readonly set: { readonly name: string; readonly uid: string }
       /**
-       * The StatefulSet's current manifest, which is applied first as a test. If the API server
-       * refuses it, it would also refuse to recreate the set.
+       * The StatefulSet's current manifest. It is applied before the deletion, to test whether the
+       * API server accepts it. If it doesn't, the StatefulSet couldn't be recreated either.
        */
       readonly present: Manifest
     }
@@ -166,7 +174,10 @@ type Action =
       readonly resourceVersion: string
       readonly replicas: number
     }
-  /** A change is in progress. `reason` is one word for programs. */
+  /**
+   * The operator waits for a change that is in progress. `reason` is a single machine-readable
+   * word.
+   */
   | { readonly step: 'wait'; readonly reason: string }
   /** The operator must not continue. An administrator has to decide. */
   | { readonly step: 'refused'; readonly reason: string }

@@ -1,6 +1,7 @@
 /**
- * spec.stopped: all pods stop, and all other objects stay. The ensemble keeps its configuration, so
- * the ordinary rules start it again, as after a power failure.
+ * Implements `spec.stopped`: all pods are stopped, and all other objects are kept. The ensemble
+ * keeps its configuration, so the planner's ordinary rules can start it again, as they would after
+ * a power failure.
  */
 
 import { names, podName, voterId } from '../desired/names.ts'
@@ -44,9 +45,11 @@ export const stop: Rule = world => {
 }
 
 /**
- * Returns why the cluster must not stop now. One reason is a deleted claim, whose data would be
- * lost as soon as its pod stops. The other is a migration: the ensemble may need the new members
- * for its quorum, so stopping them could also cut off the old members' clients.
+ * Returns the reason why the cluster must not stop now, if there is one. There are two such
+ * reasons:
+ * - A PVC has been deleted. Its data would be lost as soon as its pod stops.
+ * - A migration is in progress. The ensemble may need the new members for its quorum, so stopping
+ *   them could also cut off the clients of the old members.
  */
 function stopBlocker(observed: Observed): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
@@ -61,8 +64,9 @@ export const reportHeldStop: Rule = ({ observed }) => {
 }
 
 /**
- * Removes the owner of a stopped voter's claim if `whenDeleted` is Retain. The operator must do
- * this itself, because Kubernetes applies a changed `whenDeleted` only to claims that have a pod.
+ * Removes the owner reference from a stopped voter's PVC if `spec.storage.whenDeleted` is Retain,
+ * so that the PVC outlives the ZkCluster. The operator must do this itself, because Kubernetes
+ * applies a change of `whenDeleted` only to PVCs that have a pod.
  */
 function keepClaim({ cluster, claims }: Observed): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
@@ -80,7 +84,8 @@ function keepClaim({ cluster, claims }: Observed): Step | undefined {
  */
 function scaleToZero({ observed, desired }: World): Step | undefined {
   const voters = voterSetOf(observed)
-  // If pods have lost their StatefulSet, create a new one, which adopts and stops them.
+  // If there are voter pods but their StatefulSet is gone, create a new StatefulSet. It adopts the
+  // pods and stops them.
   const hasVoters = voters !== undefined || voterPods(observed).length > 0
   const sets = [
     ...desired.pools.map(pool => pool.set(0)),
@@ -105,7 +110,10 @@ export function stopFinding(observed: Observed): Finding {
   return { status: 'False', reason: 'Stopping', message }
 }
 
-/** The conditions of a stopped cluster, in which missing members aren't a fault. */
+/**
+ * Returns the status conditions of a cluster that is stopping or stopped. They don't treat the
+ * missing members as a fault.
+ */
 export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string, Finding> {
   const found = new Map<string, Finding>()
   if (!isStopping(observed)) return found
@@ -125,7 +133,7 @@ export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string
 }
 
 /**
- * Returns the voters whose claims were deleted. The result is empty until the cluster has had a
+ * Returns the voters whose PVCs were deleted. The result is empty until the cluster has had a
  * leader, because its voters aren't known before that.
  */
 function withoutDisks(observed: Observed): readonly { readonly name: string }[] {

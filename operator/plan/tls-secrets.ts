@@ -20,16 +20,16 @@ import {
 } from './world.ts'
 
 /**
- * How new pods use TLS with clients: as the spec says, or like the present pods while a
- * Secret is missing.
+ * Returns the client TLS settings for new pods. They normally come from the spec. While a Secret
+ * for those settings is missing, new pods keep the settings of the existing pods.
  */
 export function clientTlsOf(observed: Observed): ClientTls | undefined {
   const clients = observed.cluster.spec.tls?.clients
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
   const pod = pods.find(each => each.clientTls !== undefined) ?? pods[0]
-  // If a user has edited the template, for example with `kubectl rollout undo`, take the current
-  // settings from a pod instead.
+  // The current settings normally come from the StatefulSet's template. If a user has edited that
+  // template, for example with `kubectl rollout undo`, take them from a pod instead.
   const present = set?.isEdited === true ? (pod ?? set) : (set ?? pod)
   const isHeld =
     present !== undefined && missingSecret(observed, tlsSecrets({ clients })) !== undefined
@@ -58,7 +58,10 @@ export function missingSecret(
   return undefined
 }
 
-/** Describes the first unusable Secret that new pods mount. */
+/**
+ * Checks the Secrets that new pods mount, and describes the first one that is missing or lacks a
+ * key.
+ */
 function missingPodSecret(observed: Observed, { input }: Desired): string | undefined {
   const forTls = missingSecret(observed, tlsSecretsOf(input))
   if (forTls !== undefined) return `${forTls}: members need it for TLS`
@@ -67,8 +70,9 @@ function missingPodSecret(observed: Observed, { input }: Desired): string | unde
 }
 
 /**
- * Explains which Secret keeps TLS or Kerberos from matching the spec, either now or after the next
- * restart of a pod.
+ * Returns a message about a missing or incomplete Secret for TLS or Kerberos, or undefined if there
+ * is none. The Secret is either one that pods need in order to start, or one that the spec names
+ * but that members don't use yet.
  */
 export function secretProblem(observed: Observed, desired: Desired): string | undefined {
   const problem = missingPodSecret(observed, desired)
@@ -103,8 +107,8 @@ export const awaitSecrets: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Whether a deleted pod would start again. That requires the operator's own template, and all
- * Secrets that it mounts.
+ * Checks whether a deleted pod would start again. The StatefulSet must be free of manual edits, and
+ * all Secrets that the pod mounts must be usable.
  */
 export function canStartAgain({ observed, desired }: World): boolean {
   const isOwn = voterSetOf(observed)?.isEdited !== true

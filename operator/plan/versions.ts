@@ -14,7 +14,10 @@ function versionOf(
   return { name, numbers: numbers.map(Number) }
 }
 
-/** Whether both are versions of the same image, and `image` is the older one. */
+/**
+ * Checks whether `image` is an older version of the image `than`. Returns false if they are
+ * different images.
+ */
 export function isOlder(image: string, than: string): boolean {
   const own = versionOf(image)
   const other = versionOf(than)

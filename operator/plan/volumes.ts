@@ -1,6 +1,6 @@
 /**
- * Grows the volume claims, then creates the StatefulSet again, since its claim templates are
- * immutable.
+ * Expands the PersistentVolumeClaims. The StatefulSet is then recreated with the new sizes, because
+ * its claim templates are immutable.
  */
 import { parseQuantity, printQuantity } from '../api/quantity.ts'
 import { parseTime } from '../api/time.ts'
@@ -21,8 +21,8 @@ import {
 } from './world.ts'
 
 /**
- * How long a mounted file system may take to grow. If the volume's driver supports that, kubelets
- * do it within seconds.
+ * How long to wait for a file system to grow while it is mounted. If the volume's driver supports
+ * online expansion, the kubelet needs only seconds.
  */
 const ONLINE_GROWTH_MS = 120_000
 
@@ -32,16 +32,16 @@ const ONLINE_GROWTH_MS = 120_000
  */
 const LEAST_MORE_BYTES = 2 ** 20
 
-/** The time within which a starting member becomes ready. */
+/** How long a starting member is expected to need, at most, to become ready. */
 const STARTS_MS = 60_000
 
 /**
- * Grows the claims. This rule doesn't wait for any member, because growing stops none, and a full
- * disk may be the reason why a voter is down.
+ * Expands the PersistentVolumeClaims. This rule doesn't wait for members to be ready. An expansion
+ * doesn't stop a member, and a voter may be down precisely because its disk is full.
  *
- * The claims of unready members grow first, all at once. The others follow one at a time, in case
- * the storage driver fails. Once one claim has failed to grow, the operator only grows the claims
- * of voters that stay down.
+ * The claims of unready members grow first, all at once. The other claims grow one at a time, so
+ * that a failing storage driver affects only one of them. After one claim has failed to grow, the
+ * operator expands only the claims of voters that have been unready for `STARTS_MS`.
  */
 export const growClaims: Rule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -67,8 +67,9 @@ export const growClaims: Rule = ({ observed }) => {
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
-    // If an earlier expansion of a claim was cut short by lowering its request, finish growing that
-    // claim before starting on another one.
+    // A claim can be growing although it requests less than the spec. That happens if its request
+    // was lowered during an earlier expansion. Bring such a claim to the full size before starting
+    // on another one.
     const next =
       small.find(isAway) ??
       small.find(claim => isGrowing(observed, claim)) ??
@@ -81,10 +82,10 @@ export const growClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Returns a lower size for the claim to request, or undefined if its request can stay. A lower
- * request is needed if the user reduces the size in the spec while the volume is still waiting to
- * grow. Otherwise the volume would still grow to the old size once there is space. A size that a
- * user requested directly on the claim is kept, unless the expansion fails.
+ * Returns a lower size for the claim to request, or undefined if its request can stay. The request
+ * must be lowered if the user reduces the size in the spec while the volume is still waiting to
+ * grow. Otherwise the volume would later grow to the larger size that is no longer wanted. If a
+ * user set the request directly on the claim, it is lowered only if the expansion fails.
  */
 function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefined {
   const { requested, capacityBytes = 0, askedFor, growthError } = claim
@@ -96,9 +97,9 @@ function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefi
 }
 
 /**
- * Restarts a pod whose file system can't grow while it is mounted. This rule only handles members
- * that aren't serving, because restarting them costs nothing and they may be out of disk space. The
- * others wait for `roll`.
+ * Restarts a pod whose file system can't grow while it is mounted. This rule restarts only members
+ * that aren't serving. Such a restart does no harm, and the member may be down because its disk is
+ * full. Members that are serving wait for the rolling restart (`roll`).
  */
 export const restartToGrow: Rule = ({ observed }) => {
   const voters = voterPods(observed)
@@ -126,16 +127,17 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
   // Don't delete the StatefulSet while the API server refuses its new pod template, because it
   // couldn't be created again.
   if (hasOldTemplate(observed, desired)) return undefined
-  // If other settings of the claim templates are outdated too, leave the recreation to
-  // `renewClaimTemplates`. That rule hasn't recreated the StatefulSet yet, so it must be waiting
-  // for something.
+  // If the claim templates are outdated in more than their size, let the rule `renewClaimTemplates`
+  // recreate the StatefulSet. That rule runs first, so if we get here, it is waiting for something.
   if (isTemplateOld(observed)) return undefined
   for (const volume of claimedVolumes(observed.cluster.spec)) {
     const template = set.claimSizes.get(volume.name)
     if (template === undefined) {
       return refused('VolumeAdded', `StatefulSet ${set.name} has no claims for ${volume.name}`)
     }
-    // Do not wait for a claim that is growing or cannot grow. `volumesGrown` reports it.
+    // Recreate the StatefulSet only after all claims have grown. Until then, don't return a `wait`
+    // step, because the rule `volumesGrown` reports the claims that are still growing or can't
+    // grow.
     const isDone = claimsInUse(observed, volume.name).every(
       claim => bytes(claim.requested) >= bytes(volume.size) && !isGrowing(observed, claim),
     )
@@ -149,8 +151,8 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
 }
 
 /**
- * Waits for the volumes to grow. It runs after all rules that needn't wait, because some storage
- * takes hours to grow, and some never does.
+ * Waits for the volumes to grow. This rule runs after all rules that don't depend on the new size,
+ * because an expansion may take hours or never finish.
  */
 export const volumesGrown: Rule = ({ observed }) => {
   const stuck = expansionProblem(observed)
@@ -163,8 +165,8 @@ export const volumesGrown: Rule = ({ observed }) => {
 /** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
 export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
-    // Also report a claim whose failed expansion keeps pods from mounting it. The kubelet keeps
-    // trying to grow such a claim even after the size in the spec was lowered.
+    // Also report a claim that pods can't mount because its expansion has failed, even if the spec
+    // no longer asks for the larger size. The kubelet keeps retrying that expansion regardless.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
     const message = isTried ? stuckReason(observed, claim) : undefined
     return message === undefined ? [] : [{ claim, message }]
@@ -184,7 +186,8 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
   const { update } = observed.cluster.spec
   const pod = voterPods(observed).find(each => each.ordinal === claim.ordinal)
   const isPending = claim.resizePendingSinceMs !== undefined
-  // Don't report the error yet if a restart is still to come, because that may solve it.
+  // Don't report the error yet if the pod has still to be restarted, because the restart may fix
+  // the error.
   const isHelpNear =
     isPending && update.strategy !== 'OnDelete' && !wasRestarted(claim, pod) && !blocksMount(claim)
   if (claim.growthError !== undefined && !isHelpNear) return claim.growthError
@@ -197,9 +200,9 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
 }
 
 /**
- * Returns when a claim began to grow. Each claim records its own time, because claims grow one
- * after another. If a user requested the size directly on the claim, the claim has no such record,
- * and the time of the condition StorageHealthy is used instead.
+ * Returns when a claim began to grow. The operator records this time on each claim, because claims
+ * grow one after another. The time isn't recorded if a user edited the claim's size directly. The
+ * result is then the time at which the condition StorageHealthy last changed.
  */
 function growingSinceMs(
   observed: Observed,
@@ -213,14 +216,20 @@ function growingSinceMs(
   return isAbout ? parseTime(condition.lastTransitionTime) : undefined
 }
 
-/** Claims that have not requested the size of the spec yet, or whose request was refused. */
+/**
+ * Returns the claims that still request less than the size in the spec. Either the operator hasn't
+ * raised their request yet, or Kubernetes has refused the change.
+ */
 export function smallClaims(observed: Observed): readonly ObservedClaim[] {
   return claimedVolumes(observed.cluster.spec).flatMap(({ name, size }) => {
     return boundClaims(observed, name).filter(claim => bytes(claim.requested) < bytes(size))
   })
 }
 
-/** The smallest capacity of these volumes, or undefined if there are none. */
+/**
+ * Returns the smallest capacity among the voters' claims for `volume`, or undefined if none of
+ * those claims is bound.
+ */
 export function leastSize(observed: Observed, volume: ClaimVolume): string | undefined {
   const sizes = boundClaims(observed, volume).flatMap(claim => claim.capacityBytes ?? [])
   return sizes.length === 0 ? undefined : printQuantity(Math.min(...sizes))
@@ -233,12 +242,15 @@ function claimsInUse(observed: Observed, volume: ClaimVolume): readonly Observed
   )
 }
 
-/** The claims that have a volume. Kubernetes refuses to resize any other. */
+/** Returns the claims that are bound to a volume. Kubernetes refuses to resize an unbound claim. */
 function boundClaims(observed: Observed, volume: ClaimVolume): readonly ObservedClaim[] {
   return claimsInUse(observed, volume).filter(claim => claim.capacityBytes !== undefined)
 }
 
-/** Whether the volume is smaller than both the claim's request and the spec. */
+/**
+ * Whether the claim's volume is still smaller than both the size that the claim requests and the
+ * size in the spec.
+ */
 export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean {
   const { capacityBytes, requested } = claim
   const size = claimedVolumes(cluster.spec).find(volume => volume.name === claim.volume)?.size
@@ -254,8 +266,9 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
   return growingClaims(observed, pod).some(claim => {
     const pendingMs = claim.resizePendingSinceMs
     if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
-    // After an error, Kubernetes resets `pendingMs` with each retry, so the timeout might never be
-    // reached. In that case, measure from the time when the claim began to grow.
+    // After an error, Kubernetes resets the timestamp `pendingMs` at each retry, so that timestamp
+    // might never get as old as ONLINE_GROWTH_MS. In that case, measure from the time when the
+    // claim began to grow.
     const isTried = claim.growthError !== undefined
     const sinceMs = Math.min(pendingMs, (isTried && growingSinceMs(observed, claim)) || pendingMs)
     return observed.nowMs - sinceMs >= ONLINE_GROWTH_MS
@@ -264,9 +277,9 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
 
 /**
  * Returns why a replacement for this pod couldn't mount its volume, or undefined if it could. The
- * kubelet grows the file system before it starts a pod, so no pod starts while the driver refuses
- * to grow it. The exception is the error FailedPrecondition, with which a driver asks for a
- * restart.
+ * kubelet grows the file system before it starts a pod. So no pod can start while the storage
+ * driver refuses to grow the file system. The error FailedPrecondition is an exception, because a
+ * driver uses it to ask for a restart.
  */
 export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
   const claims = pod.isVoter ? claimsOf(observed, pod.ordinal) : []
@@ -279,7 +292,10 @@ function blocksMount({ resizePendingSinceMs, growthError }: ObservedClaim): bool
   return isRefused && !growthError.includes('code = FailedPrecondition')
 }
 
-/** Claims of a pod whose file systems grow at its next restart. */
+/**
+ * Returns the pod's claims that are waiting for their file system to grow. The file systems grow at
+ * the pod's next restart.
+ */
 export function growingClaims(observed: Observed, pod: ObservedPod): readonly ObservedClaim[] {
   if (!pod.isVoter) return []
   return claimsOf(observed, pod.ordinal).filter(
@@ -288,9 +304,9 @@ export function growingClaims(observed: Observed, pod: ObservedPod): readonly Ob
 }
 
 /**
- * Whether the pod was already restarted so that its file system could grow to this size. The
- * claim's conditions don't show this, because Kubernetes keeps reporting that the file system is
- * waiting for a restart even after the driver has refused to grow it.
+ * Checks whether the operator has already restarted the pod so that its file system could grow to
+ * the requested size. The claim's conditions can't tell us that. Even after the driver has refused
+ * to grow the file system, Kubernetes keeps reporting that a restart is needed.
  */
 function wasRestarted(
   { restartedFor, requested }: ObservedClaim,

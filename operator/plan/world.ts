@@ -1,6 +1,6 @@
 /**
- * The input of the rules: the observation, the desired objects, and whether the ensemble is settled
- * (`gate`).
+ * The input of the planner's rules: the observed state, the desired objects, and whether the
+ * ensemble is stable enough for a change (`gate`).
  */
 import { type Member, memberOf, parseMembership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -55,9 +55,9 @@ export function isStopped(observed: Observed): boolean {
 }
 
 /**
- * Whether the pod was made from an older template than its StatefulSet has now. The result is false
- * if a user has edited the template, because only the operator's own templates are a reason to
- * restart a member.
+ * Checks whether the pod was created from an older template than its StatefulSet's current one.
+ * Returns false if a user has edited the template, because the operator restarts members only to
+ * roll out its own templates.
  */
 export function isStale(observed: Observed, pod: ObservedPod): boolean {
   const set = observed.sets.get(pod.set)
@@ -69,8 +69,8 @@ export function setGenerations({ sets }: Observed): ReadonlyMap<string, number |
 }
 
 /**
- * Returns a reason if Kubernetes hasn't processed the last template, so that it is unknown which
- * pods are outdated.
+ * Returns a message if Kubernetes hasn't processed a StatefulSet's latest change yet. Until it has,
+ * we can't tell which pods are outdated.
  */
 export function unseenTemplate({ sets }: Observed): string | undefined {
   const set = [...sets.values()].find(each => each.revision === undefined && !each.isDeleting)
@@ -97,7 +97,10 @@ export function knownVoters({ committed, startList, migration }: Observed): read
   return votersOf(committed ?? parseMembership(startList ?? migration?.knownList ?? '', true))
 }
 
-/** Whether old members of a migration still vote, or the voters are unknown. */
+/**
+ * Checks whether any old member is still a voter during a migration. If the voters are unknown, it
+ * assumes so.
+ */
 export function hasOldVoters(observed: Observed): boolean {
   const { migration } = observed
   if (migration === undefined) return false
@@ -128,16 +131,19 @@ export function wantedClasses({ cluster }: Observed): string {
   return volumes.map(each => `${each.name}=${each.storageClassName ?? ''}`).join(',')
 }
 
-/** Whether the claim will be replaced by one of the spec's StorageClass (move.ts). */
+/**
+ * Checks whether this PVC is marked to be replaced by a new PVC with the StorageClass that the spec
+ * names (move.ts).
+ */
 export function isMoving(observed: Observed, { annotations }: ObservedClaim): boolean {
   return annotations?.[Annotation.movesTo]?.split(' ').includes(wantedClasses(observed)) === true
 }
 
 /**
- * Whether the ensemble has been created. This fact is recorded in the status, on the StatefulSet
- * and on every claim, so that losing one record does no harm. A claim that is marked with the uid
- * of another ZkCluster counts too, because it was kept from an earlier cluster and holds data.
- * Claims that will be deleted with an earlier ZkCluster do not count.
+ * Checks whether the ensemble has been created. The operator records that fact in the status, on
+ * the StatefulSet and on every PVC, so that losing one record does no harm. The result is also true
+ * if a PVC has such a record from another ZkCluster, because that PVC holds an earlier cluster's
+ * data. PVCs that are about to be deleted together with an earlier ZkCluster are ignored.
  */
 export function isInitialized(observed: Observed): boolean {
   const { cluster } = observed
@@ -154,9 +160,9 @@ export function isInitialized(observed: Observed): boolean {
 }
 
 /**
- * Whether a new ensemble is being restored from a snapshot or a backup. It then starts with a
- * single voter. The other voters join later with empty disks, so that they can't outvote the only
- * member that has data.
+ * Checks whether a new ensemble is being restored from a snapshot or a backup. Such an ensemble
+ * starts with a single voter. The other voters have empty disks, and join later so that they can't
+ * outvote the only member that has data.
  */
 export function isRestoring(observed: Observed): boolean {
   if (isInitialized(observed)) return false
@@ -183,7 +189,8 @@ export function holderOf(
   const found = objects.get(key) ?? sameNamed.get(key)
   if (found === undefined) return 'own'
   const { controllerUid, controller, isManaged } = found
-  // This cluster takes over objects that an earlier one left without an owner (--cascade=orphan).
+  // An earlier ZkCluster that was deleted with --cascade=orphan leaves its objects without an
+  // owner. This cluster takes them over.
   if (controllerUid === undefined) return isManaged ? 'own' : 'other'
   const owners = pools.map(({ meta }) => ({ kind: 'ZkObservers', ...meta }))
   const all = [{ kind: 'ZkCluster', ...cluster.meta }, ...owners]
@@ -243,7 +250,8 @@ export function refusedPod(observed: Observed, set: ObservedStatefulSet): string
     const name = podName(set.name, ordinal)
     const message = refusedPods.get(name)
     if (message === undefined || pods.some(pod => pod.name === name)) continue
-    // Ignore an event about a claim that was being deleted, once that claim is gone.
+    // Kubernetes may have refused the pod because a PVC was being deleted. That message is out of
+    // date once the PVC is gone.
     const isOver = !claimsOf(observed, ordinal).some(claim => claim.isDeleting)
     if (isOver && message.includes('is being deleted')) continue
     return `${name} cannot be created: ${message}`
@@ -266,8 +274,8 @@ export function applyOutdated(observed: Observed, wanted: readonly Manifest[]): 
 }
 
 /**
- * Returns a reconfiguration step. It succeeds only if the ensemble's configuration hasn't changed
- * since `gate` found the ensemble settled.
+ * Returns a reconfiguration step. The step succeeds only if the ensemble's configuration hasn't
+ * changed since gate.ts checked that the ensemble was settled.
  */
 export function reconfig(
   { leader, committed }: OpenGate,

@@ -4,7 +4,10 @@
  */
 const VALID = /^[+-]?(\d+\.?\d*|\.\d+)([KMGTPE]i|[numkMGTPE]|[eE][+-]?\d+)?$/
 
-/** The fields in SINGLE are quantities. Those in NAMED map resource names to quantities. */
+/**
+ * A field named in SINGLE holds one quantity. A field named in NAMED maps resource names to
+ * quantities.
+ */
 const SINGLE: readonly string[] = ['sizeLimit', 'divisor']
 const NAMED: readonly string[] = ['requests', 'limits']
 

@@ -43,8 +43,8 @@ export interface MemberLoad {
    */
   readonly ownerRequestPercent?: number | undefined
   /**
-   * The recent peak of the share of time in which the member was running or waiting for a CPU core.
-   * Reported from 0.4.0 on.
+   * The percentage of time that the member spent running or waiting for a CPU core. This is the
+   * highest of the recent samples. Reported from 0.4.0 on.
    */
   readonly cpuPressurePercent?: number | undefined
   /** 99th percentile of the time to flush the transaction log. */
@@ -90,8 +90,8 @@ export interface MemberAnswer {
   /** True if the member can confine users to their subtrees. Absent if its version can't. */
   readonly confinesUsers?: boolean
   /**
-   * True if the member limits the memory that clients can use. The operator uses this to tell
-   * release 0.2.0 from its development build.
+   * True if the member limits the memory that clients can use. The operator uses this field to
+   * distinguish release 0.2.0 from a development build with the same version number.
    */
   readonly hasClientBudget?: boolean
   /** The member's disk space, if it reports that. */
@@ -101,7 +101,9 @@ export interface MemberAnswer {
    * from the ensemble's.
    */
   readonly refusal: string | undefined
-  /** Describes a second ensemble that the member has detected. */
+  /**
+   * Set if the member has detected that a second ensemble exists. The text describes that split.
+   */
   readonly split?: string | undefined
   /** The folders into which the member has moved data that it no longer uses. */
   readonly setAside: readonly string[]
@@ -116,13 +118,19 @@ export interface MemberAnswer {
    * Reported from 0.5.0 on.
    */
   readonly failedLookups?: Readonly<Record<string, string>>
-  /** Reported only by a member that started during a migration. */
+  /**
+   * What the member has seen of the old ensemble. Present only if the member started during a
+   * migration.
+   */
   readonly shadow?: ShadowAnswer | undefined
 }
 
-/** What a new member has seen of the old ensemble since its process started. */
+/**
+ * During a migration, what a new member has seen of the old ensemble since the member's process
+ * started.
+ */
 export interface ShadowAnswer {
-  /** The ids of the members that have opened a connection to the new member. */
+  /** The ids of the members that have connected to the new member's election port. */
   readonly calledBy: readonly PeerId[]
   readonly hasComparedDigests: boolean
   readonly digestMismatches: number

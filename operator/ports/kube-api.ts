@@ -1,5 +1,6 @@
 /**
- * The operator's interface to Kubernetes. operator/io implements it, and the tests have a model.
+ * The operator's interface to Kubernetes. operator/io implements it, and tests use a fake
+ * (`TestKube`).
  */
 import { textOfBase64 } from '../../lib/wire/base64.ts'
 import type { Kind } from '../api/kinds.ts'
@@ -40,7 +41,10 @@ export interface EventRecord {
  * are reported as KubeError.
  */
 export interface KubeApi {
-  /** If true, a cluster may use only the Secrets that have its label (`guardPods`). */
+  /**
+   * True if the option `guardPods` is on. A cluster may then use only Secrets that are labelled
+   * with its name.
+   */
   readonly guardsPods?: boolean
   /** Reads an object, or returns undefined if it doesn't exist. */
   get(key: ObjectKey): Promise<LiveObject | undefined>

@@ -3,11 +3,11 @@ import { counterOf } from '../../lib/wire/ids.ts'
 import type { MemberAnswer } from './ensemble-api.ts'
 
 /**
- * Whether a member lacks transactions that the leader had. Query the member after the leader, so
- * that writes between the two queries don't make the member seem behind.
+ * Whether a member lacks transactions that the leader had. The caller must query the leader first,
+ * so that writes between the two queries don't make the member seem behind.
  *
- * The result is false until the leader's epoch has a write, because followers don't report a new
- * epoch before that.
+ * Returns false until there has been a write in the leader's epoch, because followers don't report
+ * a new epoch before its first write.
  */
 export function isBehind({ zxid }: MemberAnswer, leader: MemberAnswer): boolean {
   return counterOf(leader.zxid) > 0 && zxid < leader.zxid

@@ -19,8 +19,8 @@ import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
 import type { Certificate } from './pki.ts'
 
 /**
- * An object that the operator applies. The operator only needs enough of it to tell whether it is
- * up to date.
+ * A Kubernetes object that the operator applies. This type has only the fields that the operator
+ * needs to tell whether the object is up to date.
  */
 export interface ObservedObject {
   readonly apiVersion: string
@@ -38,9 +38,9 @@ export interface ObservedObject {
   readonly generation: number | undefined
   /** True if `helm uninstall` would leave the object in place. */
   readonly isKeptByHelm?: boolean
-  /** Uid of its controller. */
+  /** The uid in the object's controller owner reference. */
   readonly controllerUid: string | undefined
-  /** Its controller as `Kind/name`. */
+  /** The object's controller, as `Kind/name`. */
   readonly controller: string | undefined
   /** True if its labels say that the operator created it. */
   readonly isManaged: boolean
@@ -62,7 +62,10 @@ export interface PodSetup {
   readonly image: string | undefined
   /** When `kubectl rollout restart` was last requested. */
   readonly restartedAt: string | undefined
-  /** When a restart of the whole cluster was last requested. */
+  /**
+   * When a restart of the whole cluster was last requested on the ZkCluster, for example with
+   * `spec.restartedAt`.
+   */
   readonly restartAsked: string | undefined
   readonly footprint?: Footprint
   readonly affinity?: JsonObject | undefined
@@ -92,7 +95,7 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly isMarkedInitialized: boolean
   /** When the operator last made the StatefulSet controller try again to create missing pods. */
   readonly retriedAtMs: number | undefined
-  /** Id of the first member, for pools of observers. */
+  /** If the StatefulSet runs a pool of observers, the server id of its first pod. */
   readonly firstId: number | undefined
   readonly isDeleting: boolean
 }
@@ -100,22 +103,27 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
 /** What is known about a voter for which the scheduler has found no node. */
 export interface Unscheduled {
   /**
-   * Among the nodes that run observers or the archiver, those that would accept the voter if they
-   * had room.
+   * The nodes on which the voter could be scheduled if they had enough free resources. The set
+   * includes only nodes that run an observer or the archiver.
    */
   readonly usableNodes: ReadonlySet<string>
   /** True if the scheduler is preempting other pods to make room for the voter. */
   readonly isNominated: boolean
-  /** The scheduler may preempt pods whose priority is below this value. */
+  /**
+   * To make room for the voter, the scheduler may preempt pods whose priority is below this value.
+   */
   readonly preemptsBelow: number
-  /** Whether no ready node can mount the voter's volume. */
+  /** True if none of the ready nodes can mount the voter's volume. */
   readonly isStranded: boolean
 }
 
 /** Pods that more than one PodDisruptionBudget selects. */
 export interface BudgetConflict {
   readonly pods: readonly string[]
-  /** The names of the budgets that select these pods, except for the operator's own. */
+  /**
+   * The names of the PodDisruptionBudgets that select these pods. The operator's own budgets are
+   * left out.
+   */
   readonly foreignBudgets: readonly string[]
 }
 
@@ -160,7 +168,10 @@ export interface ObservedPod extends PodSetup {
    * wouldn't restore the volumes of the new pod.
    */
   readonly isBeingRestored?: boolean
-  /** True if the pod tells the cluster autoscaler which of its local volumes may be lost. */
+  /**
+   * True if the pod has the annotation that tells the cluster autoscaler which local volumes it may
+   * discard.
+   */
   readonly namesDisposableVolumes?: boolean
   /** The member's answer, or undefined if it doesn't answer. */
   readonly answer: MemberAnswer | undefined
@@ -189,13 +200,14 @@ export interface ObservedClaim extends ClaimSettings {
   readonly requested: string
   readonly capacityBytes: number | undefined
   /**
-   * Uid of the cluster whose data it holds, or `adopted` if the data comes from elsewhere.
-   * Undefined if the claim isn't known to hold data.
+   * The uid of the ZkCluster whose data this PVC holds, or `adopted` if the data comes from
+   * elsewhere. Undefined if the PVC isn't known to hold data.
    */
   readonly initialized: string | undefined
   readonly leftAt: string | undefined
   /**
-   * The uid of the StatefulSet with which the claim will be deleted, or undefined if it is kept.
+   * The uid of the StatefulSet that owns this PVC. Deleting that StatefulSet also deletes the PVC.
+   * Undefined if no StatefulSet owns it.
    */
   readonly ownerUid: string | undefined
   /**
@@ -203,12 +215,13 @@ export interface ObservedClaim extends ClaimSettings {
    */
   readonly hasUidLabel?: boolean
   /**
-   * The uid of the cluster that restored the claim from a snapshot. Undefined if the claim started
-   * empty.
+   * The uid of the ZkCluster that restored this PVC from a volume snapshot. Undefined if the PVC
+   * started empty.
    */
   readonly restored: string | undefined
   /**
-   * The name of the snapshot that the claim was restored from, or an identifier of `spec.restore`.
+   * The name of the volume snapshot that this PVC was restored from. For a restore from a backup,
+   * this is the hash of `spec.restore`.
    */
   readonly restoredFrom: string | undefined
   readonly isDeleting: boolean
@@ -221,15 +234,18 @@ export interface ObservedClaim extends ClaimSettings {
   readonly growthError: string | undefined
   /** The size that the operator last requested, and when. */
   readonly askedFor: { readonly size: string; readonly atMs: number | undefined } | undefined
-  /** The volume size for which the operator last restarted a pod, and the uid of that pod. */
+  /**
+   * Records the operator's last restart of a pod to grow this volume: the requested size, and the
+   * pod's uid.
+   */
   readonly restartedFor: { readonly size: string; readonly podUid: string } | undefined
 }
 
-/** A Service. Its first port is the one for connect strings. */
+/** A Service. `port` and `nodePort` describe its first port, which is used in connect strings. */
 export interface ObservedService {
   readonly selector: JsonObject
   readonly isHeadless: boolean
-  /** True if the operator has applied it for `spec.extraServices`. */
+  /** True if the operator created this Service from `spec.extraServices`. */
   readonly isExtra: boolean
   readonly port: number | undefined
   readonly nodePort: number | undefined
@@ -240,7 +256,7 @@ export interface ObservedService {
 export interface ObservedArchiver {
   /** The archiver's pods, including one that is stopping. */
   readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node' | 'priority'>[]
-  /** The image in its Deployment. */
+  /** The container image in the archiver's Deployment. */
   readonly image: string | undefined
   readonly address: string | undefined
   /** The archiver's status, or undefined if it doesn't answer. */
@@ -272,20 +288,26 @@ export interface ObservedBackups {
 export interface ObservedLogins {
   /** True if the Secret belongs to something else. */
   readonly isForeign: boolean
-  /** A hash of the last `spec.auth` whose passwords and ACLs took effect. */
+  /**
+   * A hash of the `spec.auth` settings that the operator last applied. The hash also covers the
+   * passwords and ACLs.
+   */
   readonly applied: string | undefined
   readonly problem: string | undefined
   readonly userNames: readonly string[]
-  /** The revision that members report when they have loaded the Secret. */
+  /**
+   * The revision number in the Secret. Members report this number after they have loaded the
+   * Secret.
+   */
   readonly revision?: number | undefined
   /**
-   * Users that are still in the Secret although their ZkUser is gone. They are looked up only while
-   * the cluster is paused.
+   * The names of users that are still in the Secret although their ZkUser has been deleted. The
+   * list is always empty unless `spec.paused` is set.
    */
   readonly deletedUsers?: readonly string[]
 }
 
-/** One of the two Secrets of the member TLS that the operator manages. */
+/** One of the two Secrets that the operator manages for TLS between members. */
 export interface CertificateSecret extends ObservedObject {
   readonly resourceVersion: string
   /** Undefined if `tls.crt` is unreadable, or doesn't belong to `tls.key`. */
@@ -307,8 +329,8 @@ export interface ObservedCertificates {
 
 export interface ObservedMigration {
   /**
-   * True once the migration's record has been stored. From then on, new members may be running next
-   * to the old ones.
+   * True once the operator has stored `record`, its state for this migration. From then on, new
+   * members may be running alongside the old ones.
    */
   readonly hasBegun: boolean
   readonly record: MigrationRecord
@@ -327,9 +349,9 @@ export interface ObservedMigration {
   readonly knownList: string
 }
 
-/** The StatefulSet whose claims the cluster is about to adopt. */
+/** The existing StatefulSet whose PVCs the cluster is about to take over (`spec.adoptFrom`). */
 export interface ObservedPredecessor {
-  /** Keys of zoo.cfg that its variables `ZOO_CFG_*` set. */
+  /** The zoo.cfg keys that the StatefulSet sets through `ZOO_CFG_*` environment variables. */
   readonly configKeys: readonly string[]
   /**
    * The `-Djute.maxbuffer=…` flag of Pinot's ZooKeeper. Without the same limit, the new members
@@ -370,8 +392,8 @@ export interface Observed {
   /** The objects that the operator applies, including StatefulSets, by `Kind/name`. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /**
-   * Objects that have a name which the cluster needs, but lack the cluster's label. The key is
-   * `Kind/name`.
+   * Existing objects that lack the cluster's label, but occupy a name that the cluster needs. The
+   * key is `Kind/name`.
    */
   readonly sameNamed: ReadonlyMap<string, ObservedObject>
   readonly sets: ReadonlyMap<string, ObservedStatefulSet>
@@ -383,12 +405,16 @@ export interface Observed {
   readonly budgetConflict?: BudgetConflict | undefined
   /** Claims of voters, by ordinal. */
   readonly claims: readonly ObservedClaim[]
-  /** A StorageClass that voters should move to, and that does not exist. */
+  /**
+   * The name of a StorageClass that doesn't exist, although the spec asks to move the voters'
+   * volumes to it.
+   */
   readonly missingClass?: string | undefined
   /** Existing Secrets for TLS, by name, with their non-empty keys. */
   readonly secrets: ReadonlyMap<string, ReadonlySet<string>>
   /**
-   * ConfigMaps of templates that a StatefulSet can roll back to, or undefined if they are unknown.
+   * The names of the ConfigMaps that a StatefulSet would need if it were rolled back to an earlier
+   * template. Undefined if that isn't known.
    */
   readonly keptConfigMaps: ReadonlySet<string> | undefined
   /** Uid of the Secret with the operator's password, or undefined if this cluster has none. */
@@ -397,11 +423,11 @@ export interface Observed {
   readonly startList: string | undefined
   readonly firstStartUntil: number | undefined
   /**
-   * The uids of the claims that existed before this ZkCluster, as the ensemble's ConfigMap lists
-   * them.
+   * The uids of the PVCs that existed before this ZkCluster. They are read from the ensemble's
+   * ConfigMap.
    */
   readonly inherited: ReadonlySet<string>
-  /** zoo.cfg in the ConfigMap that new voters mount. */
+  /** The text of zoo.cfg in the ConfigMap that new voter pods mount. */
   readonly zooCfg?: string | undefined
   /**
    * The configuration that the leader has committed. Undefined unless there is exactly one leader.
@@ -409,8 +435,10 @@ export interface Observed {
    */
   readonly committed: Membership | undefined
   /**
-   * The leaders of a split ensemble. Present only if two leaders can both commit writes, if a
-   * leader that the voters didn't elect serves clients, or if a member reports a split.
+   * The leaders of a split ensemble. The field is present only in these cases:
+   * - Two leaders can both commit writes.
+   * - A leader serves clients although the voters didn't elect it.
+   * - A member reports a split.
    */
   readonly split?: readonly SplitLeader[] | undefined
 }

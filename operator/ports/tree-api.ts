@@ -38,18 +38,19 @@ export interface TreeSession {
   /** Creates the znode if necessary, and gives it this ACL. */
   ensure(path: string, acl: readonly Grant[]): Promise<void>
   /**
-   * Sets a quota and returns its usage. If `limits` is undefined, removes the quota instead,
-   * provided that the operator set it.
+   * Sets a quota, and returns how much of it is used. If `limits` is undefined, the quota is
+   * removed instead, but only if the operator set it.
    */
   setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
-   * Like `setQuota`, but for the top znode of a tenant. Creates that znode if necessary, and never
-   * removes the quota of a ZkNode.
+   * Like `setQuota`, but for the root znode of a tenant's subtree. Creates that znode if it is
+   * missing. It never removes a quota that was set for a ZkNode resource.
    */
   setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
-   * Deletes a subtree and its quotas. Also deletes empty parents that the operator has created
-   * below `tenantPaths`. Returns false if it didn't finish and must be called again.
+   * Deletes a subtree and its quotas. Also deletes the empty parent znodes that the operator
+   * created, but only those below one of the `tenantPaths`. Returns false if the deletion is
+   * unfinished, in which case the caller must call it again.
    */
   remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
   /** Sets the ACL of `/`, `/zookeeper` and `/zookeeper/quota`. */

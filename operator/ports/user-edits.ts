@@ -9,7 +9,9 @@ import type { LiveObject } from './kube-api.ts'
 export class UserEdits {
   readonly #known = new Map<string, string>()
 
-  /** Whether a watch event reports anything other than a change of the status. */
+  /**
+   * Checks whether a Kubernetes watch event reports more than just a change of the object's status.
+   */
   isEdit(type: string, { metadata }: LiveObject): boolean {
     const { uid, generation, deletionTimestamp, labels, annotations } = metadata
     const state = canonical({ generation, deletionTimestamp, labels, annotations })

@@ -1,4 +1,4 @@
-/** Archives with a known content, which need no ensemble. */
+/** Builds backup archives with known content, so that tests don't need an ensemble. */
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { damaged } from '../../errors.ts'
@@ -50,7 +50,7 @@ export function copyAt(n: number): Copy {
   return { kind: 'copy', timeline: TIMELINE, zxid: z(n), timeMs: minute(n) }
 }
 
-/** The segment with the two transactions after `n`. */
+/** Describes the log segment that holds transactions `n + 1` and `n + 2`. */
 export function segmentAfter(n: number, timeMs: number = minute(n + 2)): Segment {
   return { kind: 'segment', timeline: TIMELINE, after: z(n), last: z(n + 2), timeMs }
 }
@@ -62,7 +62,10 @@ export async function writeSegment(store: Store, ledger: Ledger, after: number):
   await store.write(keyOf(segment), [packSegment(segment, log, ledger.entry(after))])
 }
 
-/** Writes full copies at the transactions 1 and 5, and segments up to 9. */
+/**
+ * Writes a backup with full copies of the tree at transactions 1 and 5, and log segments up to
+ * transaction 9.
+ */
 export async function backUp<T extends Store>(store: T, ledger: Ledger): Promise<T> {
   for (const kind of ['header', 'owner'] as const) {
     await writeHeader(store, { kind, timeline: TIMELINE }, HEADER)

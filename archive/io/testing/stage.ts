@@ -103,7 +103,8 @@ export class Stage implements AsyncDisposable {
       ending.abort()
       return ended
     }
-    // A rejection of `ended` fails the test by itself, unless the test expects it.
+    // Ignore errors during the cleanup. If `ended` rejects and the test doesn't expect that, the
+    // rejection already fails the test.
     this.#ends.push(() => stop().catch(() => undefined))
     const until: Running['until'] = async isSo => {
       for (const endMs = Date.now() + WAIT_MS; ; await pause(10)) {

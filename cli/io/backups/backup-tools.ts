@@ -138,8 +138,8 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
 }
 
 /**
- * The commands that read from backups. If the user names a point in time, they run instead of the
- * ordinary commands of the same names. They need no session.
+ * The commands that read from backups. If the user gives a point in time, these commands replace
+ * the ordinary ones of the same names. They need no session.
  */
 export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {

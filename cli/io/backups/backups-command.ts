@@ -65,9 +65,9 @@ async function checkNewest(
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
     }
     const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
-    // If the time in the newest object's name is well after its upload time, use the upload time.
-    // Otherwise, if the leader's clock was ahead, the backup would look recent even after the
-    // uploads have stopped.
+    // The name of the newest object contains a time from the leader's clock. If that time is well
+    // after the object was uploaded, the clock was ahead, so use the upload time. Otherwise the
+    // backup would look recent even after the uploads have stopped.
     const writtenMs = head.writtenMs || namedMs
     const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`

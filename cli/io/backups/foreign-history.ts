@@ -13,9 +13,9 @@ import { parentOf } from '../../../lib/wire/paths.ts'
 import type { Paths } from './past-state.ts'
 
 /**
- * Returns a warning if the state seems to come from another ensemble. This isn't an error, because
- * the members may simply have moved to other addresses, or the user may really want another
- * ensemble's data.
+ * Returns a warning if the backed-up state seems to come from another ensemble. This isn't an
+ * error, because the members may simply have moved to other addresses, or the user may really want
+ * another ensemble's data.
  */
 export async function foreignWarning(
   zk: ZkClient,
@@ -27,9 +27,9 @@ export async function foreignWarning(
 }
 
 /**
- * Looks for a live znode which shows that the backup comes from another ensemble. If a live znode
- * was created before the time of the backup, the backup must contain it too, with the same creation
- * time.
+ * Looks for evidence that the backup comes from another ensemble, by checking the znode at `path`
+ * and its ancestors. If one of these live znodes is older than the backup, the backup must contain
+ * it with the same creation time. Returns a description of the first mismatch.
  */
 async function otherCreation(
   zk: ZkClient,
@@ -49,8 +49,8 @@ async function otherCreation(
 
 async function otherMembers(zk: ZkClient, { origin }: PastState): Promise<string | undefined> {
   if (origin === undefined || origin.members.length === 0) return undefined
-  // There may be no members to compare: a standalone server has no `server.N` lines, and an ACL may
-  // forbid reading them.
+  // The list of live members may be empty. A standalone server has no `server.N` lines, and an ACL
+  // may forbid reading the configuration.
   const live = await quorumPorts(zk).catch(() => [])
   if (live.length === 0 || live.some(each => origin.members.includes(each))) return undefined
   return `it names none of the members ${live.join()}`

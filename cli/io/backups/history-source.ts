@@ -1,6 +1,6 @@
 /**
- * Reads from a command's options where the history is stored, and which point in time the user
- * wants.
+ * Interprets the options of backup commands that say where the history is stored, and which point
+ * in time to use.
  */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -32,8 +32,9 @@ export function sourceText(location: string, { origin }: PastState): string {
 }
 
 /**
- * Returns the name under which this ensemble owns its archive. Ensembles that later replace this
- * one use the same name. The operator passes it in ZK_ARCHIVE_OWNER.
+ * Returns the name that identifies this ensemble as the owner of its backup archive. An ensemble
+ * that later replaces this one uses the same name. The operator passes the name in
+ * ZK_ARCHIVE_OWNER.
  */
 export function archiveOwner(): string | undefined {
   return process.env['ZK_ARCHIVE_OWNER'] || undefined

@@ -1,6 +1,6 @@
 /**
- * Finds the point in time that `zk undo` restores if the user names none. If several are plausible,
- * the user must choose one.
+ * Finds the point in time to which `zk undo` goes back if the user gives none. If several points
+ * are plausible, the user must choose one.
  */
 import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
 import type { History, PastState } from '../../../archive/history.ts'
@@ -27,15 +27,15 @@ export interface UndoMoment {
   readonly target: Target
   readonly hints: readonly string[]
   /**
-   * Examines the state at `target` once it is loaded. Throws CommandError if that state shows that
-   * the point in time is ambiguous, so that the user must choose one.
+   * Call this with the state at `target` after that state has been loaded. It throws CommandError
+   * if the state shows that several points in time are plausible. The user must then choose one.
    */
   readonly check?: (state: PastState) => void
 }
 
 const LISTED_MAX = 10
 
-/** The last lines of a list. */
+/** Returns the last LISTED_MAX lines, preceded by a note on how many were left out. */
 function lastLines(lines: readonly string[]): readonly string[] {
   const more =
     lines.length > LISTED_MAX
@@ -124,9 +124,9 @@ export async function lastDeletion(
 }
 
 /**
- * Whether an undo would bring this znode back. Sequential znodes don't count. If their parent was
- * created again, the numbering has restarted, so a later znode with the same name is unrelated to
- * the earlier one.
+ * Checks whether an undo would bring this znode back. The result is false for sequential znodes,
+ * because their names don't identify them. If their parent was created again, the numbering has
+ * restarted, and an unrelated znode may have got the same name.
  */
 function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
   const id = tree.find(path)

@@ -100,8 +100,8 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
 }
 
 /**
- * Finds the client of each session in audit logs, and asks the members of -server about sessions
- * that still exist.
+ * Returns the client of each session that can be identified. The sources are the audit logs, and
+ * the current connections of the members that the option `-server` names.
  */
 async function clientsOf(
   { values }: CommandArgs,

@@ -34,7 +34,9 @@ export function historyOf(given: CommandArgs, { terminal }: ToolWorld): Promise<
   return openHistory(locationOf(given), given, line => terminal.printError(shownName(line)))
 }
 
-/** How long a command waits for the archiver's next uploads. */
+/**
+ * Parses `--wait`, the time that a command waits for the archiver to upload recent transactions.
+ */
 export function waitMsOf({ values }: CommandArgs): number {
   const text = values.get('wait') ?? '30s'
   const waitMs = parseDuration(text)
@@ -84,8 +86,8 @@ export async function stateAt(
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
     if (end === undefined) throw error
-    // Try again even if we didn't have to wait, because the missing transactions may have been
-    // uploaded since the first attempt.
+    // The archive may already reach the target, because the missing transactions may have been
+    // uploaded since the first attempt. In that case, skip the wait but still try again.
     if (!isEnough(end)) {
       if (end.untilMs < startMs - waitMs) throw error
       await waitForEnd(history, isEnough, waitMs, note)
@@ -109,7 +111,7 @@ export function find(state: PastState, full: string): number {
 const BATCH = 200
 const BATCH_BYTES: number = 1 << 20
 
-/** Yields the subtree `top`, with the paths that a client with this chroot uses. */
+/** Yields the znodes of the subtree at `top` in batches. Their paths are relative to `chroot`. */
 export function* znodesOf(
   { database }: PastState,
   scope: Scope,

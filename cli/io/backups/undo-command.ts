@@ -49,8 +49,8 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
     const advice = 'only its own session can create it again; `get --at` shows its data'
     throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
   }
-  // Missing parents are restored without their other children, because only the requested subtree
-  // was loaded.
+  // If ancestors of `path` were deleted too, they are restored without their other children. Those
+  // children aren't available, because only the requested subtree was loaded.
   const [missing = path] = await missingParents(job.zk, path)
   const highest = (await unfinishedParent(job.zk, missing)) ?? missing
   const hints = [...choice.hints]
@@ -89,7 +89,10 @@ function ephemeralsOf({ database }: PastState, { full, chroot }: Paths): readonl
   return ephemerals
 }
 
-/** Builds another `undo` command for the same ensemble and history, which the user can paste. */
+/**
+ * Builds another `undo` command line that the user can paste. It repeats the current server and the
+ * options `--from`, `--logs` and `--timeline`.
+ */
 function commandText(
   { values }: CommandArgs,
   { isShell, settings }: ToolWorld,

@@ -66,7 +66,10 @@ function printing(
   }
 }
 
-/** The entries of all files. What cannot be read is added to `problems`. */
+/**
+ * Yields the entries of all transaction logs at `path`. Any problem that is found in a log is added
+ * to `problems`.
+ */
 async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogEntry> {
   let last: Zxid | undefined
   for (const file of await filesOf('transaction log', [path], listLogs)) {

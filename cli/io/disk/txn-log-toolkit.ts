@@ -45,7 +45,7 @@ const USAGE = `usage: TxnLogToolkit [-dhrvc] <txn_log_file_name> (-z <zxid>)
  -y,--yes          With -r: correct every checksum without asking.
  -z,--zxid <arg>   The last transaction that -c keeps.`
 
-/** How many bytes are written to the copy at a time. */
+/** How many bytes are written to the output file at a time. */
 const CHUNK_BYTES = 1 << 20
 const EXIT_INVALID = 2
 

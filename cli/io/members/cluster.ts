@@ -72,7 +72,10 @@ export class Cluster {
     }
   }
 
-  /** The member's own answers, or why it cannot be queried. */
+  /**
+   * Returns the member's answers to the commands `monitor` and `zabstate`, or the reason why the
+   * member can't be queried.
+   */
   async ask(pod: string): Promise<AdminAnswers | string> {
     const ask = (command: string): Promise<Answer> => this.#command(pod, command)
     try {

@@ -1,4 +1,7 @@
-/** `zk doctor`: asks the members and reads the znodes. `cli/doctor/` judges what it finds. */
+/**
+ * Collects the data for `zk doctor`, by querying the members and reading znodes. The checks that
+ * evaluate this data are in `cli/doctor/`.
+ */
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { parseAddresses } from '../../../client/addresses.ts'

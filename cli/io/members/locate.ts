@@ -17,8 +17,8 @@ export interface MemberAddress {
   /** True if the port is a guess, because the member's `server.N` line has no client port. */
   readonly isGuessed?: boolean
   /**
-   * True if the member's client address wasn't found. An answer from `place` then says nothing
-   * about this member.
+   * True if the member's client address wasn't found. `place` is then unreliable, and another
+   * member may answer at that address.
    */
   readonly isUnlocated?: boolean
 }
@@ -31,7 +31,7 @@ const ID_MASK = 0xff
 interface Candidate {
   readonly place: HostPort
   readonly isServing: boolean
-  /** The id of the member that answers there. */
+  /** The id of the member that answers at `place`, if it is known. */
   readonly id?: number | undefined
 }
 
@@ -72,7 +72,8 @@ export async function locate(
     const place = candidates.find(each => isOf(each, member))?.place
     return place === undefined ? { ...member, isUnlocated: true } : { ...member, place }
   })
-  // If exactly one member and one address are still unmatched, that address must be the member's.
+  // A server that isn't serving can't be identified. If exactly one such server is left, and
+  // exactly one member still has no address, that server must be that member.
   const [lost, ...otherLost] = located.filter(({ isUnlocated }) => isUnlocated)
   const [free, ...otherFree] = candidates.filter(
     ({ place, isServing }) =>

@@ -20,8 +20,9 @@ const TEXT_MAX = 4000
 type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'>
 
 /**
- * Collects a member's reports. `srvr` is '' if the client port has not answered, which can happen
- * when the member is short of memory.
+ * Collects a member's reports about its problems. `srvr` is the member's answer to that four-letter
+ * word. It is '' if the client port hasn't answered, which can happen when the member is short of
+ * memory.
  */
 export async function reportsOf(
   place: HostPort,

@@ -72,8 +72,8 @@ export async function ensembleStatus(
   const listed = membersOf(membership, given[0]?.place.port)
   const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
   const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT], first)
-  // If none of the configured members can be reached, their names may be valid only inside the
-  // ensemble's network. That doesn't mean that the members are down, so report only the servers
+  // If none of the members in the ensemble's configuration can be reached, they aren't necessarily
+  // down. Their names may be valid only inside the ensemble's network. So report only the servers
   // that the user named.
   if (answers.every(({ srvr }) => srvr === ''))
     return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
@@ -82,8 +82,8 @@ export async function ensembleStatus(
 }
 
 /**
- * Collects the status of the members in a file. The leader is asked which of them vote, because the
- * file may be outdated.
+ * Collects the status of the members that a zoo.cfg lists. The leader is asked which of them are
+ * voters, because the file may be outdated.
  */
 async function statusByFile(
   ensemble: MemberList,
@@ -118,8 +118,9 @@ async function statusByFile(
 }
 
 /**
- * Finds the client addresses of the members in a zoo.cfg. The default value of -server isn't tried,
- * because that server may belong to a different ensemble.
+ * Finds the client addresses of the members that a zoo.cfg lists. The address from `-server` is
+ * tried only if the user has set that option, because the default server may belong to a different
+ * ensemble.
  */
 export async function locateConfigured(
   members: readonly MemberAddress[],
@@ -143,7 +144,10 @@ function namedIn(server: string): readonly MemberAddress[] {
   return parseAddresses(server).servers.map(place => ({ id: undefined, place, isVoter: true }))
 }
 
-/** The state of the configured servers only, without the other members of their ensemble. */
+/**
+ * Returns the state of the servers that `server` lists. It doesn't look for the other members of
+ * their ensemble.
+ */
 export async function namedMembers({
   server,
   options,
@@ -152,8 +156,8 @@ export async function namedMembers({
   return await Promise.all(
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
-      // If `srvr` isn't on a member's whitelist, its refusal doesn't show whether the member is
-      // serving. Find that out by trying to open a session.
+      // A member that doesn't allow `srvr` gives the same refusal whether or not it is serving. So
+      // find out by trying to open a session.
       const request = membershipAt(member.server, { ...options, readOnly: false })
       const failure = await request.then(
         () => undefined,
@@ -165,8 +169,8 @@ export async function namedMembers({
 }
 
 /**
- * Finds the members in a zoo.cfg, or else asks the servers for them. If none of the named servers
- * answers, these servers themselves are taken to be the members.
+ * Reads the list of members from `zooCfg` if it is given. Otherwise it asks the servers that the
+ * user named. If none of them answers, it treats those servers as the members.
  */
 export async function findEnsemble(
   { server, options }: Settings,
@@ -287,8 +291,9 @@ export function portFor(ports: readonly number[], index: number): number {
 }
 
 /**
- * Queries every member. Without `adminPorts`, only the client ports are asked. A member that has
- * already failed to answer in `earlier` isn't asked again, because that would double the wait.
+ * Queries every member. Without `adminPorts`, it uses only the client ports. `earlier` holds the
+ * replies from a previous attempt. A member that didn't answer in that attempt isn't asked again,
+ * so that the user doesn't wait for a second timeout.
  */
 async function askAll(
   members: readonly MemberAddress[],

@@ -1,4 +1,7 @@
-/** `zk migrate --check`: the obstacles that a ZkCluster with default settings would report. */
+/**
+ * Implements `zk migrate --check`, which lists the obstacles to migrating an ensemble into a
+ * ZkCluster with default settings.
+ */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { oldQuestions } from '../../../client/migration/io/questions.ts'
 import { findObstacles, freeFirstId } from '../../../client/migration/obstacles.ts'

@@ -116,8 +116,9 @@ async function findAdmins(
 }
 
 /**
- * Finds a member's AdminServer by trying each port. A port can't be matched to a member by its
- * position in the list, because members may list different observers.
+ * Finds a member's AdminServer by trying each of the `ports`. We can't pick the port by the
+ * member's position in the list of members. That position isn't reliable, because different members
+ * may list different observers.
  */
 async function findAdmin(
   id: number,
@@ -141,8 +142,9 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
 }
 
 /**
- * Returns the number of sessions with ephemeral znodes. Throws if the member doesn't report that
- * number, because such a member would also ignore the request to keep those sessions connected.
+ * Returns the number of sessions with ephemeral znodes. Throws if the member is too old to report
+ * that number. Such a member would ignore `--exempt-ephemeral-owners`, and disconnect those
+ * sessions.
  */
 function ephemeralOwners(id: number, monitor: Answer): number {
   const count = asNumber(monitor['load_ephemeral_owners'])

@@ -1,4 +1,7 @@
-/** `zk recover`: shows what is on each member's disk, and tells the members whose data to keep. */
+/**
+ * `zk recover`: shows what is on each member's disk, and tells the ensemble which member's data to
+ * keep.
+ */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { askAdmin, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
@@ -61,7 +64,10 @@ interface Answer {
   readonly own: ReportedDisk
   readonly heard: readonly ReportedDisk[]
   readonly voters: readonly PeerId[]
-  /** Members of version 0.2.0 send neither `token` nor `recoveryRefusal`. */
+  /**
+   * Identifies the member's current state. The member refuses a recovery if the token has changed
+   * since it was read. Members of version 0.2.0 send neither `token` nor `recoveryRefusal`.
+   */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
 }
@@ -106,8 +112,8 @@ export async function recover(
     ...losses,
     ...backupText(chosen.own),
     ...votersText(voters, chosen.voters, reached, disks),
-    // Skip the text about clients if the chosen member sends no token. It then runs version 0.2.0,
-    // whose recovery doesn't end any sessions.
+    // Skip the text about the effect on clients if the chosen member sent no `token`. The member
+    // then runs version 0.2.0, in which a recovery doesn't end any sessions.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }
@@ -147,7 +153,7 @@ export async function recover(
   }
 }
 
-/** The values of --member and --voters. */
+/** Parses the values of --member and --voters. */
 function choiceOf({ values }: CommandArgs): {
   member: number | undefined
   named: number[] | undefined
@@ -182,7 +188,10 @@ function isList(where: string | undefined): boolean {
   return where !== undefined && /:\d+$/.test(where) && !existsSync(where)
 }
 
-/** Asks all members for their disks. `members` is undefined if only the AdminServers are known. */
+/**
+ * Asks all members for the state of their disks. `members` is undefined if only the addresses of
+ * the AdminServers are known.
+ */
 async function viewOf(
   admins: readonly string[],
   members: readonly MemberAddress[] | undefined,
@@ -230,8 +239,8 @@ function serverOf(
 }
 
 /**
- * Asks one member for `disks`. Returns undefined for Apache's members, standalone servers and
- * version 0.1.0.
+ * Sends the AdminServer command `disks` to one member. Returns undefined if the answer has no disk
+ * report, as with Apache members, standalone servers and zkcluster 0.1.0.
  */
 async function ask(url: string): Promise<Answer | undefined> {
   const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
@@ -257,8 +266,9 @@ function stateOf({
 }
 
 /**
- * Merges the disks from all answers. A member's own report takes precedence over what other members
- * last heard from it, because it is newer.
+ * Merges the disk reports from all answers. An answer also contains the reports that the member
+ * last received from other members. A member's own report is newer than those, so it takes
+ * precedence.
  */
 function disksOf(answers: readonly Answer[]): readonly ReportedDisk[] {
   const all = [...answers.flatMap(({ heard }) => heard), ...answers.map(({ own }) => own)]
@@ -268,8 +278,8 @@ function disksOf(answers: readonly Answer[]): readonly ReportedDisk[] {
 }
 
 /**
- * Suggests the next step. The advice mentions members whose disk is unknown, because one of them
- * may be waiting for a recovery.
+ * Returns advice on the next step. The advice names any members that didn't report the state of
+ * their disk, because they may be waiting for a recovery.
  */
 function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
   const { answers, disks } = view
@@ -305,8 +315,8 @@ function chosenOf(
 }
 
 /**
- * Checks the voter ids in a dry run. In a real run, the chosen member checks them against its own
- * `server.N` lines.
+ * Throws if a voter id belongs to no known member. Only a dry run needs this check. In a real run,
+ * the chosen member checks the ids against its own `server.N` lines.
  */
 function checkListed(
   voters: readonly PeerId[],
@@ -328,8 +338,9 @@ function checkListed(
 }
 
 /**
- * Refuses a recovery that isn't allowed. `zk` itself checks whether Apache ZooKeeper members are
- * serving, because the chosen member can't know that if it is cut off from them.
+ * Throws if the recovery isn't allowed. One reason is that a quorum of Apache ZooKeeper members is
+ * still serving. `zk` checks that itself, because the member whose data was chosen may be unable to
+ * reach the Apache members.
  */
 function checkRecoveryAllowed(
   { own, voters, recoveryRefusal }: Answer,

@@ -1,4 +1,7 @@
-/** A terminal that shows one changing page. The terminal is restored however the program ends. */
+/**
+ * Shows a single, changing page in the terminal. The terminal is restored no matter how the program
+ * ends.
+ */
 import type { ReadStream, WriteStream } from 'node:tty'
 import { shownText } from '../../../lib/base/shown.ts'
 import type { TerminalSize } from '../../top.ts'

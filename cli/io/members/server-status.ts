@@ -24,8 +24,8 @@ export async function serverStatus(
 }
 
 /**
- * Asks the member for its mode. Without a file, it uses the configuration of the container's first
- * process.
+ * Asks the member for its mode. If `zooCfg` is undefined, the member's configuration is found
+ * through the arguments of the container's first process.
  */
 async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<string> {
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]

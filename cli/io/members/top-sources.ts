@@ -38,9 +38,9 @@ export interface TopSource {
 }
 
 /**
- * Finds the members, and returns the source of their loads. Once the members are found, one
- * member's `/live` feed supplies the loads of all. If no member has that feed, or its figures are
- * still incomplete, each member is queried separately.
+ * Finds the members, and returns a source for their load figures. The figures of all members
+ * normally come from one member's `/live` feed. If no member offers that feed, or if the feed's
+ * figures are still incomplete, each member is queried separately.
  */
 export async function serverSource(
   settings: Settings,
@@ -67,8 +67,8 @@ export async function serverSource(
     printHostPort({ host, port: portOf(i) })
   let finding: Promise<readonly UnlistedObserver[]> | undefined
   /**
-   * Search for unlisted observers again for each refresh of the screen, so that an observer that
-   * was removed is not shown as failed.
+   * Finds the observers that the configuration doesn't list. The search is repeated for each
+   * refresh of the screen, so that a removed observer isn't shown as failed.
    */
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
     const { members, adminPort } = ensemble

@@ -21,8 +21,8 @@ const INTERVAL_MAX_S = 3600
 const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
 /**
- * If the refresh interval is longer than this, the load of clients and paths is measured only for
- * this long, just before each refresh.
+ * The longest period over which the load per client and per path is measured. If the refresh
+ * interval is longer, only the period just before each refresh is measured.
  */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
@@ -71,7 +71,7 @@ export async function top(
   try {
     if (screen.isFull) screen.show(textOf(first, screen.size))
     for (let count = 0; ; count++) {
-      // If the search fails, keep showing the members that are already known.
+      // Look for new members. If that fails, keep showing the members that are already known.
       if (count % FRAMES_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
       const found = await next(screen.ended)
       if (wantsJson)

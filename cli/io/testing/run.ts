@@ -17,7 +17,7 @@ interface Knobs {
   readonly isClassic?: boolean
   readonly isJson?: boolean
   readonly isTTY?: boolean
-  /** As if the user had typed -server. */
+  /** Behaves as if the user had given the option -server. */
   readonly isNamed?: boolean
   readonly options?: ConnectOptions
   /** Answers questions in place of a user. */
@@ -57,7 +57,9 @@ export async function typed(
 
 export const DECLINES: Knobs = { confirm: async () => false }
 
-/** Simulates a user who agrees to a question, and runs `work` while that question is shown. */
+/**
+ * Simulates a user who answers yes to a confirmation prompt. `work` runs while the prompt is shown.
+ */
 export function meanwhile(work: () => unknown): Knobs {
   return {
     confirm: async () => {

@@ -8,7 +8,7 @@ export type Connect = (options?: ConnectOptions, chroot?: string) => Promise<ZkC
 export interface Stage {
   readonly connect: Connect
   readonly zk: ZkClient
-  /** A znode for this scene only. */
+  /** The path of a znode that only this test scenario uses. */
   readonly root: string
 }
 

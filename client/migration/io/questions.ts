@@ -28,7 +28,7 @@ const LONG_SESSION_MS = 86_400_000
  * the ACL, so the error shows whether the write is permitted.
  */
 const NO_VERSION = 0x7fff_fffe
-/** pravega's operator keeps the size of the ensemble below this znode. */
+/** The znode below which pravega's operator stores the size of the ensemble. */
 const PRAVEGA_PATH = '/zookeeper-operator'
 
 export function oldQuestions(options: ConnectOptions): OldQuestions {
@@ -90,8 +90,8 @@ async function askState(
 }
 
 /**
- * Runs work in a session with an old member. Waits until the session has closed, because its
- * connection would otherwise be counted as a client.
+ * Runs `work` in a session with a member of the old ensemble. Afterwards it waits until the session
+ * has closed. Otherwise the session's connection would be counted among that member's clients.
  */
 export function atOldMember<T>(
   place: HostPort,
@@ -110,9 +110,9 @@ async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSett
 }
 
 /**
- * Finds out whether the server skips ACL checks, using a session that hasn't logged in. It tests
- * whether a write is permitted although the ACL forbids it. Returns undefined if the ACL may allow
- * that write anyway, because the test then proves nothing.
+ * Finds out whether the server skips ACL checks. `zk` is a session that hasn't logged in. If this
+ * session may write to /zookeeper/config although the ACL forbids that, the checks are skipped.
+ * Returns undefined if the ACL may allow the write, because the test then proves nothing.
  */
 async function isAclSkipped(zk: ZkClient, signal: AbortSignal): Promise<boolean | undefined> {
   if (!(await mayWriteConfig(zk, signal))) return false

@@ -28,15 +28,18 @@ const VERSIONS = {
 export interface MemoryLimit {
   readonly bytes: number
   /**
-   * The memory that is left below this limit. Unlike in `process.availableMemory`, the page cache
-   * counts as free.
+   * Returns how much more memory can be used before this limit is reached. Unlike
+   * `process.availableMemory`, it counts the page cache as free memory.
    */
   readonly freeBytes: () => number
 }
 
 interface Group {
   readonly version: 1 | 2
-  /** The group's folder, followed by those of its ancestors as far as they are mounted. */
+  /**
+   * The group's folder, followed by the folders of those ancestor groups that are visible in the
+   * mounted file system.
+   */
   readonly folders: readonly string[]
 }
 

@@ -4,28 +4,29 @@ import { readFileSync } from 'node:fs'
 const SIGNALS = { SIGTERM: 15, SIGINT: 2 } as const
 
 /**
- * Installs handlers that end the process. This function must be called before any other module is
- * loaded. The kernel drops a signal if the first process of a container has no handler for it.
- * Without these handlers, a stop signal would be lost while the program loads, which takes longer
- * than starting Node.js.
+ * Installs handlers that end the process on SIGTERM and SIGINT. Call this before any other module
+ * is loaded. If the first process of a container has no handler for a signal, the kernel drops that
+ * signal. So without these handlers, a stop signal would be lost while the modules load, and
+ * loading them takes longer than starting Node.js itself.
  */
 export function stopEarly(): void {
   if (process.pid !== 1) return
   if (wasStopped()) process.exit()
   for (const signal of Object.keys(SIGNALS)) {
     process.on(signal, () => {
-      // If the program has added its own listener in the meantime, that listener stops the process.
+      // If the program has since added its own listener for this signal, leave it to that listener
+      // to stop the process.
       if (process.listenerCount(signal) === 1) process.exit()
     })
   }
 }
 
 /**
- * Whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs its own handlers
- * for both signals. Such a handler runs once, and then restores the default action, which would
- * normally end the process. But the kernel doesn't apply that action to the first process of a
- * container, so the process keeps running. We can therefore detect the signal by checking whether
- * one of the two handlers is gone.
+ * Checks whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs its own
+ * handler for each signal. When the signal arrives, its handler removes itself, so that the default
+ * action can end the process. But the kernel doesn't apply that action to the first process of a
+ * container, so the process keeps running. A missing handler therefore shows that the signal has
+ * arrived.
  */
 function wasStopped(): boolean {
   try {

@@ -245,13 +245,14 @@ function pack(credential: Pointer): PackedTickets {
 }
 
 /**
- * Gets the ticket-granting ticket from a store, asking the KDC if the store is a keytab. It leaks
- * memory, so only the short-lived ticket-process.ts may call it.
+ * Returns the ticket-granting ticket for the credentials in `store`. If the store is a keytab, the
+ * ticket is requested from the KDC. This function leaks memory, so only the short-lived process in
+ * ticket-process.ts may call it.
  */
 export function logIn(principal: string | undefined, store: Store): PackedTickets {
   const found = acquire(INITIATE, principal, store)
-  // Copy the credentials to a cache in memory, because the library includes the tickets in an
-  // export only for that kind of cache.
+  // Copy the credentials to an in-memory cache. For other kinds of cache, `gss_export_cred` doesn't
+  // include the tickets in its output.
   const ccache = 'MEMORY:copy'
   const copy = [found, INITIATE, KERBEROS, 1, 0, storeOf({ ccache }), null, null]
   library().call('gss_store_cred_into', ...copy)

@@ -146,7 +146,10 @@ export class Library {
     this.#hostRealm = file.func('krb5_get_host_realm', 'int', ['void *', 'str', outPointer])
   }
 
-  /** Throws KerberosError with the library's message. */
+  /**
+   * Calls a GSS-API function. If the function fails, throws a KerberosError with the library's
+   * message.
+   */
   call(name: FunctionName, ...args: readonly unknown[]): void {
     const minor: Out<number> = [0]
     const major = this.#functions[name](minor, ...args)
@@ -200,7 +203,10 @@ export function library(): Library {
   return (loaded ??= new Library())
 }
 
-/** Loads koffi without an import, so that bundlers don't require a package that few users need. */
+/**
+ * Loads the package koffi at run time. With an `import`, bundlers would insist that koffi is
+ * installed, although few users need it.
+ */
 function loadKoffi(): Koffi {
   try {
     return nodeModule.createRequire(join(import.meta.dirname, 'library.js'))('koffi') as Koffi

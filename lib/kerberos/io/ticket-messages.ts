@@ -4,7 +4,7 @@ import type { PackedTickets } from './gss.ts'
 
 export interface TicketRequest {
   readonly login: KerberosLogin
-  /** Principals, with or without their realm. */
+  /** The principals of the services for which tickets are requested. The realm may be omitted. */
   readonly services: readonly string[]
 }
 

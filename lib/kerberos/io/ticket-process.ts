@@ -11,7 +11,8 @@ import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts
 
 function firstTicket({ principal, keytab, ticketCache }: KerberosLogin): PackedTickets {
   if (keytab !== undefined) {
-    // Check the keytab first, for a useful error. `logIn` would only report an empty cache.
+    // Open the keytab first, so that a bad keytab gives a useful error. `logIn` would only report
+    // an empty ticket cache.
     openAcceptor({ principal, keytab })
     return logIn(principal, { client_keytab: `FILE:${keytab}`, ccache: 'MEMORY:own' })
   }

@@ -24,19 +24,21 @@ const KDC_LIMIT_MS = 60_000
  */
 const RENEWAL_SHARE = 0.25
 /**
- * A ticket isn't used when it has less than this time left. The library counts whole seconds, so it
- * might consider the ticket expired, and block while it asks the KDC for a new one.
+ * A ticket isn't used when it has less than this time left. The Kerberos library counts whole
+ * seconds, so it might consider such a ticket expired. It would then block while it asks the KDC
+ * for a new one.
  */
 const LAST_MS = 2000
 const RETRY_FIRST_MS = 1000
 const RETRY_MAX_MS = 30_000
 /**
- * The minimum time between two replacements of a refused ticket. Otherwise, if a server refuses new
- * tickets too, every log-in attempt would start a process.
+ * The minimum time between two attempts to replace a ticket that a server has refused. Each attempt
+ * starts a child process. If the server also refuses the new tickets, this limit keeps every log-in
+ * from starting such a process.
  */
 const REFUSED_REST_MS = 10_000
 
-/** What is known about one service. Times are monotonic. */
+/** The ticket for one service, and the state of its renewal. Times are on the monotonic clock. */
 class Entry {
   ticket: Ticket | undefined = undefined
   /** Why the last attempt failed, or undefined if it brought a ticket. */
@@ -75,7 +77,10 @@ class Entry {
   }
 }
 
-/** The result of one attempt for some services; `failure` is undefined if they have new tickets. */
+/**
+ * Receives the result of an attempt to fetch tickets for `services`. `failure` is undefined if the
+ * attempt succeeded.
+ */
 export type TicketReport = (services: readonly string[], failure: string | undefined) => void
 
 export class Tickets {
@@ -153,8 +158,8 @@ function program(): string {
 }
 
 /**
- * Runs the ticket program, and never rejects. The child process doesn't keep this process alive,
- * and ends with it.
+ * Fetches tickets in a child process, and never rejects. The child doesn't keep this process alive,
+ * and ends when this process ends.
  */
 async function request(wanted: TicketRequest): Promise<TicketResponse> {
   try {

@@ -3,14 +3,17 @@ import { KerberosError, type SecurityContext } from '../ports.ts'
 
 const TAG = 0x60
 
-/** A context without cryptography, for either side: a ticket is the client's principal. */
+/**
+ * A fake Kerberos security context for the client or the server. It uses no cryptography: a ticket
+ * just contains the client's principal.
+ */
 export class PlainContext implements SecurityContext {
   client: string
   isClosed = false
   readonly #isServer: boolean
   readonly #onStep: () => void
 
-  /** Without `client`, this is the server's context. */
+  /** Creates the client's side if `client` is given, and the server's side otherwise. */
   constructor(client?: string, onStep: () => void = () => {}) {
     this.client = client ?? ''
     this.#isServer = client === undefined

@@ -40,9 +40,9 @@ export async function findAccount(
 }
 
 /**
- * Returns the pod's service account. Returns undefined outside a pod, or if KUBECONFIG names
- * another account. A pod reaches the API server directly: its HTTPS_PROXY is for servers outside
- * the cluster.
+ * Returns the pod's service account. Returns undefined outside a pod, or if KUBECONFIG is set. The
+ * account ignores HTTPS_PROXY, because a pod reaches the API server directly and uses a proxy only
+ * for servers outside the cluster.
  */
 export function podAccount(
   env: Environment,
@@ -141,8 +141,8 @@ function hasEnded(certificate: unknown): boolean {
 type Agent = Exclude<RequestOptions['agent'], boolean | undefined>
 
 /**
- * Agents of the Kubernetes client library, which supports all kinds of proxies. Each certificate
- * has its own agent.
+ * Creates HTTP agents with the Kubernetes client library, because that library supports all kinds
+ * of proxies. A new agent is created whenever the certificate changes.
  */
 class ProxyAgents {
   readonly #library: typeof KubeConfig

@@ -30,7 +30,7 @@ interface Call {
   readonly body?: unknown
   readonly type?: string | undefined
   readonly timeoutMs: number
-  /** If true, the call isn't retried in the cases that would require waiting first. */
+  /** If true, the call is retried only if the retry can be made at once, without a pause. */
   readonly isSentOnce?: boolean
   /** Ends a watch. */
   readonly signal?: AbortSignal
@@ -133,7 +133,8 @@ export class ApiServer {
   async #options({ method, path, timeoutMs, signal }: Call): Promise<RequestOptions> {
     const { server } = this.#account
     const options = await this.#account.credentials()
-    // Without an agent, the call gets its own connection.
+    // A watch (a call with a `signal`) doesn't use the shared agent. The value `false` gives it a
+    // connection of its own.
     const agent = options.agent ?? (signal === undefined ? this.#agentFor(options) : false)
     return {
       ...options,

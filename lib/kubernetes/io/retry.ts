@@ -1,12 +1,12 @@
 /** Decides which calls are retried, and when, as client-go does (rest/with_retry.go). */
 
-/** A call that did not get an answer. */
+/** Describes a request to the API server that got no response. */
 interface Failure {
   readonly method: string
   readonly error: NodeJS.ErrnoException
   /**
-   * True if the connection had served earlier calls. In that case, it was probably closed before
-   * this call arrived.
+   * True if earlier calls had used the same connection. In that case, the connection was probably
+   * closed before this call reached the server.
    */
   readonly isReused: boolean
 }

@@ -1,24 +1,28 @@
 /**
- * What a learner tells its leader about the clients that it serves, so that the leader can explain
- * why a session has expired. The notes travel in the `authinfo` of the answers to pings, which
- * Apache's leader and earlier versions ignore.
+ * Notes in which a learner describes its clients to the leader, so that the leader can explain why
+ * a session has expired. They travel in the `authinfo` field of the learner's answers to pings.
+ * Leaders that run Apache or an earlier zkcluster version ignore that field.
  */
 import type { PeerId, SessionId } from '../ids.ts'
 import type { Id } from './data.ts'
 
 const SCHEME = 'zkcluster-client'
-/** Longer texts are cut, because the leader keeps one note for each session. */
+/**
+ * The maximum length of a text in a note. Longer texts are cut to save memory, because the leader
+ * keeps one note for each session.
+ */
 export const NOTE_TEXT_MAX = 120
 
 /**
+ * The reasons why a session can expire:
  * - `silent`: the connection was open, but the client sent nothing.
  * - `disconnected`: the connection ended, and the client didn't come back.
- * - `member`: the client's member was stalled, cut off or down.
+ * - `member`: the member that the client was connected to was stalled, cut off or down.
  */
 export const EXPIRY_CAUSES = ['silent', 'disconnected', 'member'] as const
 export type ExpiryCause = (typeof EXPIRY_CAUSES)[number]
 
-/** The newest connection of a session on one member. */
+/** Describes a session's most recent connection to one member. */
 export interface ClientNote {
   readonly session: SessionId
   readonly member: PeerId
@@ -47,7 +51,7 @@ export function encodeClientNote(note: ClientNote): Id {
   return { scheme: SCHEME, id: JSON.stringify(fields) }
 }
 
-/** Ignores everything that is not a readable note. */
+/** Returns the notes in `authinfo`, skipping entries that aren't valid notes. */
 export function readClientNotes(authinfo: readonly Id[] | null): readonly ClientNote[] {
   return (authinfo ?? []).flatMap(({ scheme, id }) => (scheme === SCHEME && noteOf(id)) || [])
 }

@@ -17,8 +17,9 @@ export class CreateTxn {
   readonly acl: readonly Acl[]
   readonly ephemeral: boolean
   /**
-   * The number of children ever created under the parent, including this one. Transaction logs of
-   * ZooKeeper 3.4 have -1, which means the current number plus one.
+   * The number of children ever created under the parent, including this one. It is -1 in
+   * transactions from ZooKeeper 3.4, which didn't record the number. The parent's current number is
+   * then increased by one.
    */
   readonly parentCVersion: number
   /** Milliseconds; 0 unless type is createTtl. */
@@ -74,7 +75,8 @@ export function readCreate(type: CreateType, reader: Reader): CreateTxn {
 export function writeCreate(writer: Writer, body: CreateTxn): void {
   writeAcls(body.znode.write(writer), body.acl)
   if (body.type === OpCode.create || body.type === OpCode.create2) writer.boolean(body.ephemeral)
-  // parentCVersion -1 stands for the short form of 3.4, which is written back as it was read.
+  // A parentCVersion of -1 means that the record was read in ZooKeeper 3.4's format, which lacks
+  // that field. Write the record back in the same format.
   if (body.parentCVersion !== -1 || body.type !== OpCode.create) writer.int(body.parentCVersion)
   if (body.type === OpCode.createTtl) writer.longFromNumber(body.ttlMs)
 }

@@ -98,7 +98,10 @@ const lastRead = new RepeatedList<Acl>()
 const lastReadRaw = new RepeatedList<RawAcl>()
 const lastWritten = new RepeatedList<Acl>()
 
-/** Reads an ACL, or null. The open ACL, which nearly all znodes have, is always the same object. */
+/**
+ * Reads an ACL, which may be null. For the open ACL, which nearly all znodes have, it returns the
+ * shared object `OPEN_ACL`.
+ */
 export function readAcls(reader: Reader): readonly Acl[] | null {
   return reader.skipIf(OPEN.view, 0, OPEN.length) ? OPEN_ACL : lastRead.read(reader, readAcl)
 }

@@ -56,7 +56,7 @@ export type ResultOf<N extends OperationName> = Records[N][1]
 export interface Operation<N extends OperationName> {
   readonly type: number
   readonly write: (writer: Writer, fields: FieldsOf<N>) => void
-  /** Reads a reply without an error. */
+  /** Reads the body of a successful reply. */
   readonly read: (reader: Reader) => ResultOf<N>
 }
 

@@ -5,7 +5,7 @@ import { RecordWriter, type Writer } from '../writer.ts'
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 
-/** Bytes that no longer change, with their view. */
+/** Bytes that won't change any more, and a DataView for reading them. */
 interface Source {
   readonly bytes: Uint8Array
   readonly view: DataView
@@ -84,7 +84,10 @@ export function pathAndData(path: string, data: Uint8Array | null): PathAndData 
   return new PathAndData(copy.buffer(data), pathStart, pathLength, data?.length ?? -1)
 }
 
-/** A copy whose path ends with this ASCII text. The path must not be null. */
+/**
+ * Returns a copy in which the ASCII text `suffix` is appended to the path. The path must not be
+ * null.
+ */
 export function withSuffix(znode: PathAndData, suffix: string): PathAndData {
   const { view, pathStart, pathLength, dataStart, dataLength } = znode
   const length = pathLength + suffix.length

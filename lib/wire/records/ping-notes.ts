@@ -1,9 +1,9 @@
 /**
- * Numbers that zkcluster members tell each other in the `authinfo` of a PING
- * (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and Apache's learners
- * send it back unchanged. The leader's notes therefore have different names than the learners'
- * notes, so that an echoed note isn't mistaken for a learner's own. To set up a learner's first
- * lease, notes are also sent on FOLLOWERINFO or OBSERVERINFO, and on UPTODATE.
+ * "Notes" are named numbers that zkcluster members send each other in the `authinfo` field of a
+ * PING (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and Apache's
+ * learners send it back unchanged. So the leader's notes have different names from the learners'
+ * notes, which keeps the leader from mistaking an echo for a learner's note. Notes are also sent on
+ * FOLLOWERINFO or OBSERVERINFO, and on UPTODATE, to set up a learner's first lease.
  */
 import type { Id } from './data.ts'
 import type { QuorumPacket } from './quorum.ts'
@@ -19,20 +19,21 @@ export interface PingNotes {
    */
   readonly 'tree-rooms'?: readonly number[]
   /**
-   * From the leader: permission to write a snapshot now. The value repeats the learner's
-   * `snapshot-ticket`, or is 0 if the learner must not write one yet.
+   * From the leader: tells the learner whether it may write a snapshot now. The value is the
+   * learner's `snapshot-ticket` if it may, and 0 if it must wait.
    */
   readonly 'snapshot-turn'?: number
   /**
-   * From the leader, while a voter catches up: the bytes that each client connection may write per
-   * second.
+   * From the leader: a limit on the bytes that each client connection may write per second. It is
+   * sent while a voter is catching up.
    */
   readonly 'write-rate'?: number
   /** From a learner: the size in bytes of the largest tree that it can hold. */
   readonly 'tree-room'?: number
   /**
-   * From a learner: the number of its request to write a snapshot, while it waits for its turn or
-   * writes the snapshot. Otherwise it is 0.
+   * From a learner: a number that identifies its request for permission to write a snapshot. The
+   * learner sends it while it waits for permission and while it writes the snapshot. At other times
+   * the value is 0.
    */
   readonly 'snapshot-ticket'?: number
   /** From the leader: when the learner's lease ends, as a time on the learner's `clock`. */
@@ -45,14 +46,14 @@ export interface PingNotes {
    */
   readonly 'unlisted-lease'?: number
   /**
-   * From an observer master (a follower that observers connect to instead of the leader): its
-   * observers report their active sessions to it, and this is the age of the oldest of their latest
-   * reports, in milliseconds.
+   * From an observer master (a follower that observers connect to instead of the leader). Each
+   * observer regularly reports its active sessions to the master. The value says how old the latest
+   * report of the slowest observer is, in milliseconds.
    */
   readonly 'observer-lag'?: number
   /**
-   * From an observer master that has lost an observer: for how many milliseconds that observer's
-   * lease still lasts.
+   * From an observer master that has lost the connection to an observer: the remaining time of that
+   * observer's lease, in milliseconds.
    */
   readonly 'lost-lease'?: number
   /** From an observer master: the observers that have joined it since its last report. */
@@ -66,23 +67,29 @@ export interface PingNotes {
    * understands the note `notice`.
    */
   readonly 'lease-length'?: number
-  /** From the leader: the length of its longest lease, which a learner of version 0.2 may hold. */
+  /**
+   * From the leader: the length of the longest lease that it grants. This can exceed
+   * `lease-length`, because learners of version 0.2 get longer leases.
+   */
   readonly 'longest-lease'?: number
   /**
    * From the leader: how long the leases of earlier leaders and of members without a `server.N`
    * line may last.
    */
   readonly 'other-leases'?: number
-  /** From a learner: 1 if it may send PINGs on its own initiative (see `notice`). */
+  /** From a learner: 1 to announce that it may send PINGs on its own initiative (see `notice`). */
   readonly notices?: number
   /**
    * From a learner: marks a PING that the learner sends on its own initiative, rather than as a
    * reply. The value is a `Notice`.
    */
   readonly notice?: number
-  /** From a learner: the last epoch whose leader sent it `other-leases`. */
+  /** From a learner: the epoch of the last leader that sent it the note `other-leases`. */
   readonly 'known-epoch'?: number
-  /** From a learner: how long any lease of `known-epoch` or an earlier one may last. */
+  /**
+   * From a learner: how much longer the leases that were granted in `known-epoch` or earlier may
+   * last.
+   */
   readonly 'known-lease'?: number
   /** From a former leader: the last epoch that it has led. */
   readonly 'led-epoch'?: number
@@ -90,11 +97,17 @@ export interface PingNotes {
   readonly holder?: readonly number[]
   /** From a former leader: how long the leases of the members in `holder` may last. */
   readonly 'holder-lease'?: number
-  /** From a former leader: how long the leases of unknown holders may last. */
+  /**
+   * From a former leader: how much longer some other leases may last, for which it doesn't know the
+   * holders.
+   */
   readonly 'unnamed-lease'?: number
   /** From the leader: its `leader.timeoutMs`. It pings at least four times within that time. */
   readonly 'leader-timeout'?: number
-  /** From the leader: 1 while no quorum answers it, or while its proposals aren't committed. */
+  /**
+   * From the leader: 1 while it is stuck, which means that no quorum answers it or that its
+   * proposals aren't getting committed.
+   */
   readonly stuck?: number
 }
 

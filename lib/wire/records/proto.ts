@@ -230,8 +230,8 @@ export const children2Response: Codec<Children2Response> = record<Children2Respo
 })
 
 /**
- * The request of checkWatches and removeWatches, where the number is a watcher type, and of
- * addWatch, where it is a mode.
+ * The request of checkWatches, removeWatches and addWatch. `type` is a watcher type in the first
+ * two, and a watch mode in addWatch.
  */
 export interface PathType {
   readonly path: string | null
@@ -328,7 +328,10 @@ export const multiHeader: Codec<MultiHeader> = record<MultiHeader>({
 
 export const MULTI_END: MultiHeader = { type: -1, done: true, err: -1 }
 
-/** A result of multi or multiRead. `err` repeats the value in the result's own header. */
+/**
+ * The result of one operation in a multi or multiRead. On the wire, an error code appears in both
+ * the header and the body of the result, and the two must be equal.
+ */
 export type MultiResult =
   | { readonly type: typeof OpCode.error; readonly err: number }
   | { readonly type: typeof OpCode.create; readonly path: string | null }

@@ -41,13 +41,13 @@ export const PacketType = {
    */
   compressedSnap: 65,
   /**
-   * Several packets of a history, in blocks like those of a compressed SNAP. The zxid is that of
-   * the last packet.
+   * A batch of packets that bring a learner's history up to date, compressed in blocks like those
+   * of `compressedSnap`. The zxid is that of the last packet in the batch.
    */
   compressedHistory: 66,
   /**
-   * Sent before DIFF, TRUNC and SNAP, so that the learner can check that it shares the leader's
-   * history.
+   * The leader sends this before DIFF, TRUNC or SNAP. The learner uses it to check that it shares
+   * the leader's history.
    */
   ancestry: 67,
   /** Sent instead of LEADERINFO if another process with the learner's id is already connected. */
@@ -96,8 +96,8 @@ export const AUTHINFO_MAX_BYTES: number = 1 << 20
 export const PACKET_FIXED_BYTES = 16
 
 /**
- * Writes a packet. If `takeData` is given, it is called where the data belongs, and the data itself
- * isn't written.
+ * Writes a packet. If `takeData` is given, this function writes only the length of the packet's
+ * data, and then calls `takeData` instead of writing the data.
  */
 export function writeQuorumPacket(
   writer: Writer,
@@ -127,7 +127,10 @@ interface LearnerInfo {
   readonly protocolVersion: number
   /** Version of the learner's committed configuration. */
   readonly configVersion: bigint
-  /** Bits of Feature; 0 if the bytes are absent, as from Apache members. */
+  /**
+   * The learner's `Feature` flags. The value is 0 if the packet lacks this field, as packets from
+   * Apache members do.
+   */
   readonly features: number
   /** The id of the ensemble that the learner's data belongs to, or 0 if it is unknown. */
   readonly ensembleId: bigint
@@ -136,17 +139,15 @@ interface LearnerInfo {
 }
 
 /**
- * The protocol extensions that zkcluster members have in addition to Apache 3.9. The bits follow
- * the fields of LearnerInfo and LEADERINFO that Apache reads. Apache ignores bytes there.
+ * Flags for the protocol extensions that zkcluster adds to Apache 3.9. In LearnerInfo and
+ * LEADERINFO, the flags come after the fields that Apache reads, so Apache ignores them.
  */
 export const Feature = {
   /** The member understands HANDOVER. */
   handOver: 1,
   /** The member can read compressed snapshots. */
   compressedSnap: 2,
-  /**
-   * Sent by a learner whose transaction log could not be truncated: only a snapshot can repair it.
-   */
+  /** The learner could not truncate its transaction log, so only a snapshot can repair its data. */
   snapshotOnly: 4,
   /** The member can read compressed histories. */
   compressedDiff: 8,
@@ -158,7 +159,8 @@ export const Feature = {
   /** The member understands ANCESTRY, and stores the id of its ensemble. */
   ancestry: 32,
   /**
-   * The member compares transactions by the checksum of their TxnHeader, in ANCESTRY and in terms.
+   * The member compares transactions by the checksum of their TxnHeader. This applies to ANCESTRY,
+   * and to the `Term` records in disk reports.
    */
   headerChecksum: 1024,
 } as const
@@ -223,8 +225,8 @@ export function encodeLeaderInfo(features: number): Uint8Array {
 }
 
 /**
- * Decodes the data of ACKEPOCH, which is the learner's currentEpoch, or -1 if it had accepted the
- * epoch before.
+ * Decodes the data of ACKEPOCH. Returns the learner's currentEpoch, or -1 if the learner had
+ * already accepted the leader's new epoch.
  */
 export function readAckEpoch(data: Uint8Array): number {
   return new Reader(data).int()
@@ -261,13 +263,14 @@ export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
 /** Data of REVALIDATE from a learner to the leader. */
 interface Revalidate extends SessionTouch {
   /**
-   * False if the learner only wants to know whether the session is valid, and the session doesn't
-   * move to that learner. Only a leader that grants leases reads this field.
+   * True if the session moves to the learner. False if the learner only asks whether the session is
+   * valid. A leader reads this field only if it grants leases.
    */
   readonly isMove: boolean
   /**
-   * How long ago the client was last heard from, if the session doesn't move. The timeout restarts
-   * from that moment. Version 0.2 ignores this field.
+   * How many milliseconds ago the learner last heard from the client. The leader counts the
+   * session's timeout from that moment. This field is sent only if `isMove` is false, and zkcluster
+   * 0.2 ignores it.
    */
   readonly agoMs?: number
 }
@@ -304,14 +307,17 @@ export function readRevalidated(data: Uint8Array): { session: SessionId; isValid
   return { session: sessionId(reader.long()), isValid: reader.boolean() }
 }
 
-/** Data of REQUEST that precedes the raw record of the request. */
+/** The header in the data of a REQUEST packet. The client's request record follows it. */
 interface ForwardedRequest {
   readonly session: SessionId
   readonly cxid: number
   readonly opcode: number
 }
 
-/** Leaves the reader at the body. Throws JuteError. */
+/**
+ * Reads the header of a forwarded request, and leaves `reader` at the start of the request's
+ * record. Throws JuteError.
+ */
 export function readForwardedRequest(reader: Reader): ForwardedRequest {
   return { session: reader.long() as SessionId, cxid: reader.int(), opcode: reader.int() }
 }
@@ -327,7 +333,10 @@ export function encodeForwardedRequest(
   return requests.end()
 }
 
-/** Data of COMMITANDACTIVATE, and the first eight bytes of INFORMANDACTIVATE. Throws JuteError. */
+/**
+ * Reads the id of the designated leader. The id is the data of COMMITANDACTIVATE, and the first
+ * eight bytes of INFORMANDACTIVATE. Throws JuteError.
+ */
 export function readDesignatedLeader(data: Uint8Array): PeerId {
   return Number(new Reader(data).long())
 }
@@ -364,7 +373,7 @@ export function writeQuorumAuthPacket(writer: Writer, packet: QuorumAuthPacket):
 /** Versions of the initial message (quorum.md "Initial message"). */
 export const InitialVersion = { oneAddress: -65536n, addressList: -65535n } as const
 
-/** The id that an observer without one sends, which is Java's Long.MAX_VALUE. */
+/** An observer that has no id sends this value instead. It is Java's Long.MAX_VALUE. */
 export const NAMELESS_ID = 0x7fff_ffff_ffff_ffffn
 
 /** Longest address string in an initial message. */
@@ -372,7 +381,10 @@ const INITIAL_ADDRESS_MAX_BYTES = 2048
 
 /** The first message on an election connection, sent by the member that opened it. */
 export interface InitialMessage {
-  /** One of InitialVersion; peers before 3.5 send their sid in its place and no address. */
+  /**
+   * A value of `InitialVersion`. Peers older than ZooKeeper 3.5 send their server id in this field,
+   * and send no address.
+   */
   readonly version: bigint
   /** NAMELESS_ID for an observer without an id. */
   readonly serverId: bigint

@@ -20,7 +20,10 @@ export function headerOf(entry: Uint8Array): Uint8Array {
   return entry.subarray(0, HEADER_BYTES)
 }
 
-/** Adler-32, as the signed number that members exchange. */
+/**
+ * Returns the Adler-32 checksum as a signed 32-bit number, which is the form that members send to
+ * each other.
+ */
 export function checksumOf(bytes: Uint8Array): number {
   return adler32(ADLER_START, bytes, 0, bytes.length) | 0
 }
@@ -32,10 +35,10 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Whether `matches` accepts any of the encodings that the transaction in `entry` can have. This is
- * needed for the checksums of versions before 0.3.0, which cover the whole entry and so depend on
- * its encoding. Returns undefined if no encoding matches, but there may be others that can't be
- * derived from `entry`.
+ * Checks whether `matches` accepts any of the encodings that the transaction in `entry` can have.
+ * This is needed for checksums from versions before 0.3.0, which cover the whole entry and so
+ * depend on its encoding. Returns undefined if `entry` itself doesn't match and we can't work out
+ * its other encodings.
  */
 export function matchesAnyForm(
   entry: Uint8Array,
@@ -44,17 +47,24 @@ export function matchesAnyForm(
   return matches(entry) || formsOf(entry)?.some(matches)
 }
 
-/** The checksum in ANCESTRY, or 0 for none. `features` are those that both sides have. */
+/**
+ * Returns the checksum of `entry` for an ANCESTRY packet, with which a learner checks that it
+ * shares the leader's history. Returns 0 to send no checksum. `features` are the protocol
+ * extensions that both sides support.
+ */
 export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
   if (entry === undefined) return 0
   if ((features & Feature.headerChecksum) !== 0) return checksumOf(headerOf(entry))
-  // Send no checksum if the transaction may have other encodings that we can't list. If an older
-  // learner had the transaction in such an encoding, the checksums would differ, and it would
-  // wrongly conclude that it has a different history.
+  // Send no checksum if the transaction may have other encodings that we can't work out. A learner
+  // that runs an older version might have stored the transaction in such an encoding. The checksums
+  // would then differ, and the learner would wrongly conclude that it has a different history.
   return formsOf(entry) === undefined ? 0 : checksumOf(entry)
 }
 
-/** Whether the checksum in ANCESTRY is that of `entry`. Undefined if that cannot be determined. */
+/**
+ * Checks whether the checksum from an ANCESTRY packet matches `entry`. Returns undefined if that
+ * can't be determined.
+ */
 export function matchesAncestry(
   entry: Uint8Array | undefined,
   checksum: number,
@@ -66,9 +76,9 @@ export function matchesAncestry(
 }
 
 /**
- * Returns the other encodings that Apache can give this transaction. Returns undefined if the
- * encodings can't be listed. That is the case if Apache rewrites this kind of transaction, or may
- * already have removed a part of this entry.
+ * Returns the other encodings that Apache can give this transaction, or undefined if we can't work
+ * them out. That is the case if Apache changes the content of this kind of transaction, or if
+ * Apache may already have removed a part of this entry.
  */
 function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const txn = parse(entry)
@@ -78,8 +88,8 @@ function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const withoutDigest = entry.subarray(0, -DIGEST_BYTES)
   if (body.type === OpCode.closeSession) {
     if (body.paths === null) return undefined
-    // With closeSessionTxn.enabled=false, Apache mistakes the start of the path list for the
-    // digest.
+    // With closeSessionTxn.enabled=false, Apache doesn't expect a list of paths. It mistakes the
+    // first bytes of the list for the digest, and drops the rest.
     return [withoutDigest, headerOf(entry), entry.subarray(0, HEADER_BYTES + DIGEST_BYTES)]
   }
   const isRewritten =

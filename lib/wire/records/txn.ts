@@ -29,7 +29,7 @@ export interface SetAclTxn {
 export interface CheckTxn {
   readonly type: typeof OpCode.check
   readonly path: string
-  /** The current version plus one, as Apache writes it. */
+  /** The znode's current version plus one, because that is what Apache writes here. */
   readonly version: number
 }
 
@@ -41,8 +41,9 @@ export interface CreateSessionTxn {
 export interface CloseSessionTxn {
   readonly type: typeof OpCode.closeSession
   /**
-   * The ephemeral znodes to delete. Logs written with closeSessionTxn.enabled=false have null,
-   * which means all that the session still owns.
+   * The ephemeral znodes to delete. It is null in logs that were written with
+   * closeSessionTxn.enabled=false. In that case, all ephemeral znodes that the session still owns
+   * are deleted.
    */
   readonly paths: readonly string[] | null
 }

@@ -23,7 +23,7 @@ const SESSION: SessionId = sessionId(0x1000020c7ce0002n)
 const ESTABLISHED_AT_MS = 1_795_350_192_582
 const EXPIRES_AT_MS = 1_795_350_203_000
 
-/** The connection of the session. */
+/** The connection of the fake view's only session. */
 export const FAKE_CONNECTION: ConnectionView = {
   remote: { address: '127.0.0.1', port: 43048 },
   secure: false,
@@ -45,7 +45,7 @@ export const FAKE_CONNECTION: ConnectionView = {
   expiresAtMs: EXPIRES_AT_MS + 8000,
 }
 
-/** The connection on which a four-letter word arrived. */
+/** The connection that sent the four-letter command. */
 const FAKE_ASKING_CONNECTION: ConnectionView = {
   ...FAKE_CONNECTION,
   remote: { address: '::1', port: 43178 },

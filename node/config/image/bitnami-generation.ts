@@ -9,9 +9,10 @@ export function hasSasl(variables: BitnamiVariables): boolean {
 }
 
 /**
- * Whether Bitnami's newest images would start with these variables (see their
+ * Checks whether Bitnami's newest images would accept these variables and start (see their
  * `zookeeper_validate`). If so, this member may be replacing one of those images. It must then
- * apply their stricter rules, so that it doesn't admit clients that they would have refused.
+ * interpret the variables as strictly as those images do, so that it doesn't admit clients that
+ * they would have refused.
  */
 export function fitsNewestImage(variables: BitnamiVariables): boolean {
   if (hasSasl(variables) && variables.flag('ZOO_FIPS_MODE') !== false) return false

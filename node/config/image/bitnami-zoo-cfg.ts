@@ -11,7 +11,8 @@ type Row = readonly [variable: string, otherwise: string, key: string]
 /** Keys of zoo.cfg that are written together. */
 interface Group {
   /**
-   * The variable that turns these keys on. If no variable is named, the keys are always written.
+   * The environment variable that must be enabled for these keys to be written. If it is undefined,
+   * the keys are always written.
    */
   readonly needs?: string
   readonly rows?: readonly Row[]
@@ -130,8 +131,8 @@ function groupLines(
 /**
  * Returns the lines that imitate the stricter behaviour of Bitnami's newest images. With TLS, those
  * images leave out `clientPort`, so they have no plaintext port unless a `server.N` line names one.
- * We keep the port open, but only for four-letter words, because new members send those when the
- * chart is scaled up.
+ * We keep the plaintext port open but require TLS from clients. The port is still needed for
+ * four-letter words, which new members send when the Helm chart is scaled up.
  */
 function strictLines(variables: BitnamiVariables): readonly Line[] {
   if (!fitsNewestImage(variables)) return []
@@ -145,8 +146,9 @@ function strictLines(variables: BitnamiVariables): readonly Line[] {
 }
 
 /**
- * The lines for the AdminServer. Only Bitnami's older images enable it by default, and the probes
- * of SigNoz's chart use it on loopback.
+ * Returns the zoo.cfg lines for the AdminServer. Only Bitnami's older images enable the AdminServer
+ * by default. With that default, we listen on the loopback address, which is enough for the probes
+ * in SigNoz's Helm chart.
  */
 function adminLines(variables: BitnamiVariables): readonly Line[] {
   const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')

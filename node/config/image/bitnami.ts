@@ -11,11 +11,14 @@ import { bitnamiZooCfg, SASL_PROVIDER } from './bitnami-zoo-cfg.ts'
 import { confDirOf, type Environment, type Layout, type NewFile } from './layout.ts'
 
 /**
- * Variables that charts always set, but that map to no key. The heap size has no counterpart here,
- * and the others are read elsewhere.
+ * Variables that Helm charts always set, but that correspond to no zoo.cfg key. ZOO_HEAP_SIZE
+ * doesn't apply to zkcluster, and the other two are read elsewhere.
  */
 const WITHOUT_KEY = /^ZOO_(LOG_LEVEL|HC_TIMEOUT|HEAP_SIZE)(_FILE)?$/
-/** Variables that affect the generated zoo.cfg, but also apply if a zoo.cfg is mounted. */
+/**
+ * Variables that affect the generated zoo.cfg, but that still take effect if the user mounts their
+ * own zoo.cfg.
+ */
 const ALWAYS_APPLIED = /^(ZOO_ENABLE_AUTH|ZOO_FIPS_MODE|ALLOW_EMPTY_PASSWORD)(_FILE)?$/
 
 export function bitnamiVolumeOf(environment: Environment): string {
@@ -40,8 +43,9 @@ export function bitnamiLayout(
     ...systemPropertiesOf(withFlags, findings),
   ])
   const jaasPath = `${confDir}/zoo_jaas.conf`
-  // Decide whether the user has supplied their own JAAS file. If the variables define users, a file
-  // at the usual path doesn't count, because an earlier start generated it.
+  // Decide whether the user has supplied their own JAAS file. If the environment variables define
+  // SASL users, an existing file at `jaasPath` doesn't count, because it was generated when the
+  // container started before.
   const hasUsers = (): boolean =>
     ['ZOO_SERVER_USERS', 'ZOO_QUORUM_SERVER_USERS'].some(name => variables.text(name) !== '')
   const bringsOwnJaas =
@@ -51,8 +55,9 @@ export function bitnamiLayout(
   const files: NewFile[] = []
   if (hasSasl(variables) && !bringsOwnJaas) {
     systemProperties.set(JAAS_KEY, jaasPath)
-    // zkCli.sh finds the JAAS file through java.env. So does Bitnami's image, if it is later
-    // started on the same persistent folder.
+    // Write the path of the JAAS file to java.env, where zkCli.sh looks for it. Bitnami's image
+    // also looks there, which matters if the user later goes back to that image with the same
+    // volume.
     const flags = `export JVMFLAGS="$JVMFLAGS -D${JAAS_KEY}=${jaasPath} -Dzookeeper.fips-mode=false"\n`
     files.push(
       { path: jaasPath, text: bitnamiJaas(variables, findings), isSecret: true },
@@ -90,8 +95,8 @@ function accessProperties(
     properties.set('zookeeper.authProvider.sasl', SASL_PROVIDER)
     properties.set('zookeeper.sasl.rootUsers', variables.list('ZOO_SERVER_USERS').join(','))
   } else if (!variables.flag('ALLOW_ANONYMOUS_LOGIN') && !variables.flag('ALLOW_EMPTY_PASSWORD')) {
-    // Only warn, because some of Bitnami's images start without these variables, so their
-    // replacement must too.
+    // Warn instead of refusing to start. Some of Bitnami's images start even if none of these three
+    // variables is set, and zkcluster must be able to replace those images.
     findings.warn(
       'Clients can connect without authentication. Set ZOO_ENABLE_AUTH=yes to enable it, or ' +
         'ALLOW_ANONYMOUS_LOGIN=yes to silence this warning.',

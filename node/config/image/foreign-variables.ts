@@ -15,17 +15,17 @@ import { ONLY_SERVER, VARIABLES } from './official.ts'
 import { configured, protectsAccess } from './protections.ts'
 
 interface Translation {
-  /** The foreign variable, or a description of a volume. */
+  /** The name of the variable that was meant for another image, or a description of a volume. */
   readonly source: string
   /**
-   * The equivalent variable of the official ZooKeeper image. Many sources translate to
-   * ZOO_CFG_EXTRA, where their values are joined.
+   * The equivalent variable of the official ZooKeeper image. Many variables translate to
+   * ZOO_CFG_EXTRA, and their values are then combined in that one variable.
    */
   readonly variable: string
   readonly value: string
   /**
-   * True if ignoring this variable or volume would change the ensemble, its port, its data folder
-   * or its security.
+   * True if this variable or volume matters: ignoring it would change the ensemble, or the member's
+   * port, data folder or security.
    */
   readonly isMissed: boolean
 }
@@ -33,7 +33,10 @@ interface Translation {
 const PREFIX = 'ZOOKEEPER_'
 const EXTRA = 'ZOO_CFG_EXTRA'
 const CONFLUENT_HOME = '/var/lib/zookeeper'
-/** Keys that must not be ignored, in addition to those that protect access. */
+/**
+ * The zoo.cfg keys that must not be ignored, in addition to the security keys that `protectsAccess`
+ * recognises.
+ */
 const ESSENTIAL = /^(secureClientPort|clientPortAddress$|(group|weight)\.)/
 const SECRET = /password$|superDigest$/i
 
@@ -87,14 +90,14 @@ function* ensembleOf({ quorum }: Config, environment: Environment): Iterable<Tra
     yield { source, variable: 'ZOO_MY_ID', value, isMissed }
   }
   const source = 'ZOOKEEPER_SERVERS'
-  // Applications use ZOOKEEPER_SERVERS for their connect string too, so take only the entries with
-  // two ports.
+  // Applications also use ZOOKEEPER_SERVERS, for their connect string. So take only the entries
+  // that have both a quorum port and an election port.
   const lines = itemsOf(environment, source)
     .flatMap(item => item.split(','))
     .filter(item => /:\d+:\d+(:[a-z]+)?$/.test(item))
     .map((item, i) => (item.startsWith('server.') ? item : `server.${i + 1}=${item}`))
-  // With a TLS port, suggest an explicit server, because the default of ZOO_SERVERS would also open
-  // a plaintext port.
+  // If there is a TLS port, suggest setting ZOO_SERVERS even for a single server. The default value
+  // of ZOO_SERVERS would open a plaintext port as well.
   if (lines.length === 0 && hasSecurePort(environment)) lines.push(ONLY_SERVER)
   if (lines.length === 0) return
   const isMissed = lines.length > 1 && quorum === undefined
@@ -126,8 +129,8 @@ function* foldersOf(
 ): Iterable<Translation> {
   const isForConfluent =
     /^\d+$/.test(textOf(environment, 'ZOOKEEPER_CLIENT_PORT')) || hasSecurePort(environment)
-  // Our images don't contain these folders, so they must be volumes that are meant to hold the
-  // data.
+  // Our images have no folders in `CONFLUENT_HOME`. Any folder there must be a volume that the user
+  // has mounted for the data.
   const mounted = isForConfluent ? list(CONFLUENT_HOME) : []
   for (const [name, folder, actual] of [
     ['DATA_DIR', 'data', config.dataDir],
@@ -137,8 +140,8 @@ function* foldersOf(
     if (named === '' && !mounted.includes(folder)) continue
     const value = named || `${CONFLUENT_HOME}/${folder}`
     const source = named === '' ? `the volume at ${value}` : `${PREFIX}${name}`
-    // Suggest the other folder only if this server's own data folder is empty. Otherwise, following
-    // the suggestion would make the server abandon the data that it already has.
+    // Suggest the folder in `value` only if the server's current data folder is empty. Otherwise a
+    // user who followed the suggestion would make the server abandon its existing data.
     const isMissed =
       !`${actual}/`.startsWith(`${value}/`) && list(`${actual}/version-2`).length === 0
     if (isMissed) yield { source, variable: `ZOO_${name}`, value, isMissed }
@@ -172,7 +175,8 @@ function* keysOf(config: Config, environment: Environment): Iterable<Translation
       const isEssential =
         (ESSENTIAL.test(key) || protectsAccess(key)) && !/^(false|no|0\.0\.0\.0)$/i.test(text)
       const isMissed = isEssential && configured(config, key) === undefined
-      // Remove the spaces from a list, because in ZOO_CFG_EXTRA a space starts a new line.
+      // Remove the spaces after commas, because ZOO_CFG_EXTRA treats a space as the start of a new
+      // zoo.cfg line.
       const value = SECRET.test(key) ? `<the value of ${source}>` : text.replace(/,\s+/g, ',')
       const [variable] = VARIABLES.find(([, , written]) => written === key) ?? []
       yield variable === undefined

@@ -67,7 +67,7 @@ function placesBeside(dataDir: string, environment: Environment): readonly strin
   return [
     ...volumes.map(each => dataDirOn(each, 'Bitnami')),
     volume,
-    // Check the folders for transaction logs too, because a new server has all its data in the log
+    // Also look in the transaction log folders, because a new server has no snapshot with data
     // until its first restart.
     ...volumes.flatMap(each => [`${each}/dataLog`, `${each}/datalog`]),
     ...['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR'].flatMap(name => environment.get(name) || []),

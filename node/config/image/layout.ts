@@ -1,6 +1,6 @@
 /**
- * The folders and files that an image derives from its variables, and which image ours is
- * replacing.
+ * Describes the folders and files that a container image derives from its environment variables.
+ * Also detects whether our image replaces Bitnami's or the official one.
  */
 import { JAAS_KEY } from '../sasl-users.ts'
 
@@ -24,7 +24,10 @@ export interface Layout {
   readonly systemProperties: ReadonlyMap<string, string>
   /** Variables that name the member's id, with their values. */
   readonly ids: readonly (readonly [name: string, value: string])[]
-  /** Variables that have no effect if another zoo.cfg exists. */
+  /**
+   * The environment variables that are used only to generate zoo.cfg. They have no effect if a
+   * zoo.cfg already exists.
+   */
   readonly written: readonly string[]
   readonly isRead: (variable: string) => boolean
   /** The name of the image in messages. */
@@ -32,8 +35,8 @@ export interface Layout {
 }
 
 /**
- * Returns the image that ours replaces, from a variable that the Dockerfile's targets `as-bitnami`
- * and `as-official` set.
+ * Returns which ZooKeeper image our image replaces, if any. The Dockerfile targets `as-bitnami` and
+ * `as-official` set the variable that this function reads.
  */
 export function standsInFor(environment: Environment): 'bitnami' | 'official' | undefined {
   const name = environment.get('ZK_STANDS_IN_FOR')
@@ -56,8 +59,9 @@ export function withStandInDefaults(
 ): ReadonlyMap<string, string> {
   if (standsInFor(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
-  // Set `fips-mode` to `false` explicitly. SASL passwords would also work without it, but only an
-  // explicit `false` turns on the host name checks between members.
+  // Set `fips-mode` to `false` explicitly. By default, members don't check the host names in each
+  // other's certificates, and `false` turns that check on. The setting isn't needed for SASL
+  // passwords, which work without it.
   if (properties.has(JAAS_KEY)) defaults.set('zookeeper.fips-mode', 'false')
   return new Map([...defaults, ...properties])
 }

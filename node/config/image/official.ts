@@ -6,7 +6,10 @@ import { confDirOf, type Environment, type Layout } from './layout.ts'
 const DATA_DIR = '/data'
 const DATA_LOG_DIR = '/datalog'
 
-/** Each variable with its default and its key, in the order of the generated file. */
+/**
+ * Lists each environment variable with its default value and its zoo.cfg key, in the order of the
+ * generated file.
+ */
 export const VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
   ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
@@ -25,7 +28,10 @@ const CLIENT_PORT = '2181'
 /** Lines of zoo.cfg that decide where clients connect. */
 const NAMES_CLIENT_PORT = /^(server\.\d+=.*;|(clientPort|secureClientPort|dynamicConfigFile)=)/
 
-/** Variables that go into a generated zoo.cfg. They are ignored if a zoo.cfg exists. */
+/**
+ * The environment variables whose values go into a generated zoo.cfg. They are ignored if a zoo.cfg
+ * already exists.
+ */
 const WRITTEN: readonly string[] = [
   ...VARIABLES.map(([name]) => name).filter(name => name !== 'ZOO_DATA_DIR'),
   'ZOO_SERVERS',

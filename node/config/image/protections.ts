@@ -1,6 +1,6 @@
 /**
- * Refuses to start if a variable that protects access would have no effect, because it is meant for
- * another image or a mounted zoo.cfg overrides it.
+ * Keeps the member from starting if a security-related environment variable would have no effect.
+ * That happens if the variable is meant for another image, or if a mounted zoo.cfg overrides it.
  */
 import type { Config } from '../config.ts'
 import { keysOf } from '../key.ts'
@@ -13,8 +13,8 @@ import { standsInFor } from './layout.ts'
 type Protection = readonly [variable: string, needs: string, isInForce: (config: Config) => boolean]
 
 /**
- * These keys may be explicitly `false` while an ensemble turns SASL on step by step, but they must
- * not be left out.
+ * If ZOO_ENABLE_QUORUM_AUTH is on, these keys must be set. They may be `false`, because a running
+ * ensemble enables SASL in several steps, and requires it only in the later ones.
  */
 const QUORUM_SASL_STEPS = ['quorum.auth.learnerRequireSasl', 'quorum.auth.serverRequireSasl']
 
@@ -37,8 +37,8 @@ const PROTECTIONS: readonly Protection[] = [
     'secureClientPort with a key store',
     ({ client }) => client.secure !== undefined || client.portUnification,
   ],
-  // Port unification counts too, because an ensemble uses it as an intermediate step when it turns
-  // TLS on.
+  // `portUnification` satisfies this check too. An ensemble that is turning TLS on uses that
+  // setting before it sets `sslQuorum`.
   [
     'ZOO_TLS_QUORUM_ENABLE',
     'sslQuorum=true',
@@ -92,8 +92,8 @@ function linesOf(variable: string, value: string): readonly (readonly string[])[
 }
 
 /**
- * Warns that anonymous clients can still connect. In Bitnami's older images, ZOO_ENABLE_AUTH does
- * less than its name suggests.
+ * Warns if anonymous clients can still connect although ZOO_ENABLE_AUTH is set. In Bitnami's older
+ * images, that variable allows clients to log in, but doesn't require it.
  */
 export function warnOfAnonymous(
   { auth }: Config,

@@ -22,7 +22,7 @@ class AdminAddressKeys {
 
 export class AdminKeys {
   /** Whether to run the AdminServer, which serves commands over HTTP. */
-  // Apache only checks for the word false.
+  // Apache treats every value other than "false" as true.
   enabled: Key<boolean> = property('admin.enableServer', booleanValue(true, true))
   address: AdminAddressKeys = new AdminAddressKeys()
   /** URL path of the commands. */

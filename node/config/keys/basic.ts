@@ -36,7 +36,10 @@ export class ClientPortKeys {
   securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORTS))
   /** Address that secureClientPort listens on. */
   secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optional('host'))
-  /** This key is only accepted for compatibility with Apache. Both values behave the same. */
+  /**
+   * This key is accepted only for compatibility with Apache. It makes no difference whether you
+   * choose the NIO or the Netty factory.
+   */
   factory: Key<string> = property(
     'serverCnxnFactory',
     choice(NIO_FACTORY, [NIO_FACTORY, NETTY_FACTORY]),
@@ -88,8 +91,8 @@ export class SessionKeys {
    */
   hasLockGuarantee: Key<boolean> = property('session.lockGuarantee', booleanValue(true))
   /**
-   * Whether the member holds back watch notifications when a client's ping is overdue. This only
-   * affects clients that own ephemeral znodes, and ends with the client's next request or ping.
+   * Whether the member holds back watch notifications when a client's ping is overdue. The client
+   * gets them after its next request or ping. Only clients that own ephemeral znodes are affected.
    * With `false`, notifications can make a broken connection look healthy, so the client may notice
    * too late that it is disconnected.
    */

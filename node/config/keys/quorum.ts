@@ -52,8 +52,8 @@ class MultiAddressKeys {
 
 class ElectionKeys {
   /** Timeout for connecting to another member. The minimum is 1000. */
-  // A smaller value was probably meant in seconds, and is too short for a DNS look-up and a TLS
-  // handshake.
+  // A value below 1000 was probably meant in seconds. In milliseconds, it is too short for a DNS
+  // look-up and a TLS handshake.
   connectTimeoutMs: Key<number> = property(
     'cnxTimeout',
     integerValue(5000, 'ms', { raiseTo: 1000 }),

@@ -28,7 +28,7 @@ const AUTH_PROVIDERS: readonly string[] = [
   `${PACKAGE}EnsembleAuthenticationProvider`,
 ]
 
-/** Java's names of digests, and ours. */
+/** Maps Java's names for hash algorithms to the names that we use. */
 export const DIGEST_NAMES: Readonly<Record<string, DigestAlgorithm>> = {
   SHA1: 'SHA1',
   'SHA-1': 'SHA1',
@@ -204,7 +204,7 @@ export class StoreKeys {
   type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
 }
 
-/** The names follow `ssl.` or `ssl.quorum.`. */
+/** The TLS keys. Their full names start with `ssl.` or `ssl.quorum.`. */
 export class TlsKeys {
   keyStore: StoreKeys = prefixed('keyStore.', new StoreKeys())
   trustStore: StoreKeys = prefixed('trustStore.', new StoreKeys())
@@ -259,7 +259,7 @@ export class MemberTlsKeys extends TlsKeys {
 
 const TLS_KEYS = new TlsKeys()
 
-/** The names follow `metricsProvider.ssl.`. */
+/** The TLS keys for metrics. Their full names start with `metricsProvider.ssl.`. */
 export class MetricsTlsKeys {
   keyStore: StoreKeys = TLS_KEYS.keyStore
   trustStore: StoreKeys = TLS_KEYS.trustStore

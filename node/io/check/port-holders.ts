@@ -1,6 +1,6 @@
 /**
- * Finds out who holds a port that the member needs: either the server that this member would
- * replace, or another program.
+ * Finds out which process is listening on a port that this member needs. It may be the server that
+ * this member would replace, or some other program.
  */
 import { readdirSync, readlinkSync } from 'node:fs'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
@@ -12,17 +12,17 @@ import { runningApaches } from './running-apache.ts'
 interface Holder {
   readonly name: string
   /**
-   * True if the port is held by an Apache server that was started with a different zoo.cfg. That
-   * may still be the server to replace, because the zoo.cfg being checked may be a copy of the
-   * server's.
+   * True if an Apache server with a different zoo.cfg is listening on the port. The user may still
+   * intend this member to replace that server, because this member's zoo.cfg may be a copy of the
+   * Apache server's file.
    */
   readonly isApache: boolean
 }
 
 /**
- * Returns a function that says who holds a listening socket. The function returns undefined if the
- * holder is the server that this member would replace, which is the one with the same data
- * directory or zoo.cfg.
+ * Returns a function that tells which process owns a listening socket. That function returns
+ * undefined if the owner has the same data directory or zoo.cfg as this member, because this member
+ * would replace that server.
  */
 export async function portHolders(
   config: Config,
@@ -44,8 +44,9 @@ export async function portHolders(
 }
 
 /**
- * Whether the process may own the socket. Only the user who runs a process may list its sockets. If
- * we can't list them, we assume that the process owns the socket when both belong to the same user.
+ * Checks whether the process may own the socket. Only the user who runs a process can list its
+ * sockets. If we can't list them, we assume that the process owns the socket if the process and the
+ * socket belong to the same user.
  */
 function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
   try {
@@ -53,8 +54,8 @@ function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
     return readdirSync(folder).some(fd => targetOf(`${folder}/${fd}`) === `socket:[${inode}]`)
   } catch {
     const owner = /^Uid:\s+(\d+)/m.exec(readSystemFile(`/proc/${pid}/status`))?.[1]
-    // If the process runs in another container, it isn't visible at all, so assume that it owns the
-    // socket.
+    // `owner` is undefined if the process isn't visible in /proc, as when it runs in another
+    // container. Assume that such a process owns the socket.
     return owner === undefined || Number(owner) === uid
   }
 }

@@ -1,4 +1,4 @@
-/** The ports that a member would open, and what would keep it from opening them. */
+/** Lists the ports that a member would open, and checks whether it could open them. */
 import { createSocket } from 'node:dgram'
 import { isIPv6 } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
@@ -28,7 +28,7 @@ interface Port extends HostPort {
 const ADMIN = 'AdminServer'
 const ELECTIONS = 'elections'
 
-/** Returns one line for each port. */
+/** Checks the member's ports, and returns one line of text for each. Problems go to `findings`. */
 export async function describePorts(
   config: Config,
   findings: Findings,
@@ -132,7 +132,7 @@ function portsForMembers(quorum: QuorumConfig): readonly Port[] {
     })
       .filter(([, port]) => port > 0)
       .flatMap(([purpose, port]) => {
-        // A member with several addresses starts if it can open one of them.
+        // A member with several election addresses can start as long as it can open one of them.
         const isNeeded = purpose === ELECTIONS && addresses.length === 1
         const places = listenAddresses([{ host: own.host, port }], listenOnAllIps)
         return places.map(at => ({ ...at, purpose, isNeeded }))

@@ -1,4 +1,4 @@
-/** Free ports on the loopback address, from blocks that each test process reserves. */
+/** Finds free ports on the loopback address. Each test process reserves its own blocks of ports. */
 import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'
 import { bind } from '../net/bind-host.ts'
@@ -19,8 +19,8 @@ let left: number[] = []
 
 /**
  * Returns `count` different ports on which no process listens. A process never gets a port twice,
- * and two running processes never get the same port. Because the block is reserved, no other test
- * process takes a port between our check and the moment when a server binds it.
+ * and two running processes never get the same port. The ports come from a block that this process
+ * has reserved. So no other test process can take a port before the caller's server binds it.
  */
 export async function freePorts(count: number): Promise<readonly number[]> {
   const ports: number[] = []

@@ -50,8 +50,8 @@ interface Running {
 }
 
 /**
- * A disk that never syncs. Nothing has to survive a power loss, and starting an ensemble would
- * otherwise wait for 40 syncs.
+ * A disk that never calls fsync. Test data needn't survive a power loss, and skipping fsync saves
+ * about 40 calls when an ensemble starts.
  */
 class TemporaryDisk extends FileDisk {
   override async writeFile(file: string, bytes: Uint8Array): Promise<void> {

@@ -148,8 +148,8 @@ function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
 }
 
 /**
- * Finds an offset at which the ports of all members are free, and claims it. Otherwise a second
- * ensemble would choose the same ports while our members are still starting.
+ * Finds an offset at which the ports of all members are free, and reserves it. Without the
+ * reservation, a second ensemble would choose the same ports while our members are still starting.
  */
 async function freeOffset(count: number): Promise<number> {
   for (let offset = 0; offset < PORT_BLOCKS; offset++) {

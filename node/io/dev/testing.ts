@@ -1,6 +1,6 @@
 /**
- * The exports of `zkcluster/testing`: servers inside the process of a test. They are the members
- * that `zkcluster` runs in production, with real ports.
+ * The exports of `zkcluster/testing`, which start servers inside the process of a test. These
+ * servers run the same code as in production, and listen on real ports.
  */
 
 import { LineLog } from '../../../lib/base/line-log.ts'
@@ -65,7 +65,7 @@ const SETTINGS = {
   reconfigEnabled: true,
   'admin.enableServer': false,
   '4lw.commands.whitelist': '*',
-  // Nothing has to survive a power loss.
+  // Skip fsync, because test data doesn't have to survive a power loss.
   forceSync: 'no',
   preAllocSize: 64,
   clientPortAddress: '127.0.0.1',
@@ -73,7 +73,10 @@ const SETTINGS = {
 
 const POLL_MS = 2
 const SERVE_MS = 30_000
-/** A leader notices within this time that the other members have stopped. */
+/**
+ * When an ensemble is stopped, the leader stops last. This is how long we wait for it to notice
+ * that the other members are gone.
+ */
 const QUORUM_LOSS_MS = 100
 
 /** Starts a standalone server on a free port. */

@@ -27,8 +27,8 @@ import { syncDir } from './sync-dir.ts'
 import { readText } from './text-file.ts'
 
 /**
- * Stands in for the configuration files with reconfigEnabled=false. No file is ever written then,
- * and the static configuration stays in force.
+ * A `ConfigFiles` that writes nothing. It is used with reconfigEnabled=false, where the static
+ * configuration stays in force.
  */
 const NO_CONFIG_FILES: ConfigFiles = {
   writeNext: () => Promise.resolve(),
@@ -49,9 +49,9 @@ export function configFilesOf(config: Config, log: Log): ConfigFiles {
 }
 
 /**
- * Deletes the membership that is stored in the data directory, once reconfig is turned off. From
- * then on, the members in zoo.cfg apply. An administrator may edit them, so the stored membership
- * could be outdated when reconfig is enabled again.
+ * Deletes the membership that is stored in the data directory. This is done when reconfig is turned
+ * off, because the `server.N` lines in zoo.cfg then apply. An administrator may edit those lines,
+ * so the stored membership could be outdated when reconfig is enabled again.
  */
 function forget({ committed, next }: KeptPaths, log: Log): void {
   for (const path of [committed, next]) {
@@ -73,8 +73,9 @@ export class DynamicConfigFiles implements ConfigFiles {
   #written: Promise<void> = Promise.resolve()
 
   /**
-   * `kept` has the paths of the configuration's copies in the data directory. Without those copies,
-   * the folder of zoo.cfg must be as durable as the data.
+   * `kept` holds the paths of a second copy of the configuration, in the data directory. If `kept`
+   * is undefined, the only copy is in the folder of zoo.cfg, so that folder must be as durable as
+   * the data.
    */
   constructor(configPath: string, quorum: QuorumConfig, kept: KeptPaths | undefined, log: Log) {
     this.#configPath = configPath
@@ -94,7 +95,10 @@ export class DynamicConfigFiles implements ConfigFiles {
     })
   }
 
-  /** Writes the members to their own file, points zoo.cfg to it, then removes the proposal. */
+  /**
+   * Stores a committed configuration. It writes the members to a dynamic configuration file, points
+   * zoo.cfg to that file, and then removes the file with the proposed configuration.
+   */
   activate(membership: Membership): Promise<void> {
     return this.#inTurn(async () => {
       if (this.#kept !== undefined) await keep(this.#kept, membership, this.#quorum.membership)
@@ -105,8 +109,8 @@ export class DynamicConfigFiles implements ConfigFiles {
   }
 
   /**
-   * Writes a file next to zoo.cfg. If the data directory also holds the configuration, a failure of
-   * this write is harmless.
+   * Calls `write`, which writes a file in the folder of zoo.cfg. If the data directory also holds
+   * the configuration, a failure is harmless and is only logged.
    */
   async #beside(complaint: string, write: () => Promise<void>): Promise<void> {
     try {
@@ -129,10 +133,10 @@ export class DynamicConfigFiles implements ConfigFiles {
   async #activate(membership: Membership): Promise<void> {
     const { serverId, role, observer } = this.#quorum
     const own = membership.members.find(member => member.id === serverId)
-    // A pinned observer stays in the ensemble even if a reconfig doesn't list it. Its own
-    // `server.N` line then exists only in its current configuration files, so don't replace those
-    // files. Without that line the observer couldn't start again, and the commands that read its
-    // zoo.cfg would fail.
+    // A pinned observer (`observer.isPinned`) stays in the ensemble even if a reconfig doesn't list
+    // it. Don't replace its configuration files in that case, because the new configuration lacks
+    // its own `server.N` line. Without that line, the observer couldn't start again, and the
+    // commands that read its zoo.cfg would fail.
     const keepsFiles = own === undefined && role === 'observer' && observer.isPinned
     if (!keepsFiles) await this.#replaceMembers(membership, own)
     await dropNext(nextConfigPath(this.#configPath), membership)
@@ -159,8 +163,9 @@ export class DynamicConfigFiles implements ConfigFiles {
 }
 
 /**
- * Whether a configuration comes from a reconfig. The initial configuration doesn't: it only repeats
- * zoo.cfg, which may change while the member is down.
+ * Checks whether a configuration comes from a reconfig, rather than being the initial one. The
+ * initial configuration is just a copy of the members in zoo.cfg. A stored copy would become
+ * outdated if that file were edited while the member is down.
  */
 function isOfReconfig({ version }: Membership): boolean {
   return counterOf(zxid(version)) !== 0
@@ -172,8 +177,8 @@ async function keepNext({ next }: KeptPaths, membership: Membership): Promise<vo
 }
 
 /**
- * Stores the configuration in the data directory if a reconfig or a recovery has changed it.
- * `filed` is the configuration that the member started with.
+ * Stores the configuration in the data directory if a reconfig or a recovery has changed it. The
+ * parameter `filed` is the configuration that the member started with.
  */
 async function keep(
   { committed, next }: KeptPaths,

@@ -9,8 +9,8 @@
  */
 const BLOCK_BYTES = 4096
 /**
- * The size limit for a direct write, because each write is copied into an aligned buffer, and a
- * longer one would need too much memory.
+ * The size limit for a direct write. Each write is first copied into an aligned buffer, so a larger
+ * limit would cost too much memory.
  */
 const MAX_BYTES: number = 4 << 20
 
@@ -40,8 +40,9 @@ export class DirectBlocks {
   #end = 0
 
   /**
-   * Returns the blocks from `blockStart(at)` on, with this write applied. They are valid until
-   * `written` is called. Returns undefined if the write must go through the page cache.
+   * Returns the whole blocks that must be written, starting at `blockStart(at)`, to put `bytes` at
+   * offset `at`. The result is valid until `written` is called. Returns undefined if the write must
+   * go through the page cache.
    */
   blocksFor(bytes: Uint8Array, at: number): Uint8Array | undefined {
     const head = at % BLOCK_BYTES
@@ -51,7 +52,10 @@ export class DirectBlocks {
     return this.#buffer.fill(0, head + bytes.length, length).subarray(0, length)
   }
 
-  /** Records that the file now has these bytes, whether or not they went through the page cache. */
+  /**
+   * Records that `bytes` were written at offset `at`. Call this after every write, including writes
+   * through the page cache.
+   */
   written(bytes: Uint8Array, at: number): void {
     const end = at + bytes.length
     const tail = end % BLOCK_BYTES

@@ -16,7 +16,7 @@ import { join } from 'node:path'
 import { platform } from 'node:process'
 import { readAnswer } from '../../../lib/base/io/ask.ts'
 
-/** A directory that another process uses. */
+/** A directory that is in use by another process. */
 export interface TakenDirectory {
   readonly path: string
   /** The process id as seen in the owner's container, or undefined if it didn't report one. */
@@ -27,7 +27,7 @@ const ANSWER_MS = 500
 const SOCKET_NAME = 'in-use.sock'
 const { O_RDWR, O_WRONLY } = constants
 
-/** The directories that this process has locked until it ends. */
+/** The directories that this process has locked. The locks are held until the process ends. */
 export class DirectoryLocks {
   readonly #names = new Set<string>()
 
@@ -51,7 +51,10 @@ export class DirectoryLocks {
   }
 }
 
-/** The id of the zkcluster process that has locked this directory. Takes no lock. */
+/**
+ * Returns the id of the zkcluster process that has locked this directory, without trying to take
+ * the lock.
+ */
 export async function lockHolderOf(path: string): Promise<number | undefined> {
   const name = platform === 'linux' ? lockNameOf(path) : undefined
   return name === undefined ? undefined : (await ownerOf(name))?.pid
@@ -64,16 +67,16 @@ function lockNameOf(path: string): string | undefined {
 }
 
 /**
- * Takes the lock socket in a directory, or returns its current owner. On a file system without
- * sockets, it locks nothing.
+ * Locks a directory by listening on the socket file `path`. If another process holds the lock,
+ * returns that owner instead. On a file system that doesn't support sockets, nothing is locked.
  */
 async function takeSocket(path: string): Promise<Owner | undefined> {
   const remove = (): void => {
     try {
       rmSync(path, { force: true })
     } catch {
-      // On a disk that has become read-only, the socket can't be removed. Other code reports the
-      // read-only disk and stops the member.
+      // Ignore the error. The socket file can't be removed if the disk has become read-only. Other
+      // code reports a read-only disk and stops the member.
     }
   }
   if (!(await take(path))) {
@@ -104,7 +107,7 @@ function take(name: string): Promise<boolean> {
 }
 
 interface Owner {
-  /** Undefined if the process is suspended and does not answer. */
+  /** Undefined if the process doesn't answer, for example because it is suspended. */
   readonly pid: number | undefined
 }
 
@@ -114,7 +117,10 @@ async function ownerOf(name: string): Promise<Owner | undefined> {
   return wasConnected ? { pid: Number(text) || undefined } : undefined
 }
 
-/** The Java process that writes a transaction log in `path`, if this process may see it. */
+/**
+ * Returns the id of the Java process that writes a transaction log in `path`. Only processes that
+ * we may inspect are found.
+ */
 function javaWriterIn(path: string): number | undefined {
   const logs = new Set(
     namesIn(`${path}/version-2`)
@@ -127,7 +133,7 @@ function javaWriterIn(path: string): number | undefined {
       if (readFileSync(`/proc/${pid}/comm`, 'latin1') !== 'java\n') continue
       if (namesIn(`/proc/${pid}/fd`).some(fd => writes(pid, fd, logs))) return Number(pid)
     } catch {
-      // The process has just ended.
+      // The process has ended since /proc was listed.
     }
   }
   return undefined
@@ -135,7 +141,8 @@ function javaWriterIn(path: string): number | undefined {
 
 function writes(pid: string, fd: string, files: ReadonlySet<string>): boolean {
   const file = `/proc/${pid}/fd/${fd}`
-  // Check the name first, because `stat` may block if the file is on a network file system.
+  // Check the file's name before calling `stat` in `identityOf`. `stat` may block if the file is on
+  // a network file system.
   if (!readlinkSync(file).includes('/log.') || !files.has(identityOf(file))) return false
   const flags = /^flags:\s*(\d+)/m.exec(readFileSync(`/proc/${pid}/fdinfo/${fd}`, 'latin1'))?.[1]
   return (Number.parseInt(flags ?? '0', 8) & (O_WRONLY | O_RDWR)) !== 0

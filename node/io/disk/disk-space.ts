@@ -1,6 +1,7 @@
 /**
- * The free disk space for snapshots. The operator checks it before it makes a member a voter,
- * because a member with a full disk would stop and weaken the quorum.
+ * Measures the free disk space for snapshots. The operator checks this space before it makes a
+ * member a voter, because a voter with a full disk would stop and leave the ensemble with fewer
+ * working voters.
  */
 import { readdirSync, type StatsFs, statfsSync, statSync } from 'node:fs'
 import { zxidOfName } from '../../storage/file-names.ts'

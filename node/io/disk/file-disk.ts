@@ -16,7 +16,10 @@ import { syncDir } from './sync-dir.ts'
 const SINK_SYNC_BYTES: number = 8 << 20
 
 const COPY_CHUNK_BYTES: number = 1 << 20
-/** Errors of file systems that support no hard links, or no more of them for this file. */
+/**
+ * The error codes which mean that a hard link can't be created. The file system may not support
+ * hard links, or the file may have too many.
+ */
 const NO_LINKS: ReadonlySet<string> = new Set([
   'EPERM',
   'ENOTSUP',
@@ -91,10 +94,10 @@ export class FileDisk implements Disk {
 
   async truncate(file: string, size: number): Promise<void> {
     const found = await fs.promises.stat(file)
-    // A file with other hard links is copied before it is shortened, but not if its size stays the
-    // same. Every start truncates the newest transaction log to its current size, just to sync it.
-    // A copy would need space for the file's preallocated padding, which a nearly full disk doesn't
-    // have.
+    // A file with other hard links must be copied before it is shortened. Skip the copy if the size
+    // stays the same. That happens at every start, because the member syncs its newest transaction
+    // log by truncating it to its current size. Copying that log, including its preallocated
+    // padding, could fail on a nearly full disk.
     if (found.nlink > 1 && found.size !== size) {
       // Replace the file with a shorter copy, so that its other hard links keep the full content.
       const temporary = join(dirname(file), 'cut.tmp')
@@ -243,7 +246,10 @@ function entriesOf(dir: string): Promise<fs.Dirent[]> {
   return fs.promises.readdir(dir, { withFileTypes: true }).catch(error => unlessMissing(error, []))
 }
 
-/** Adds the file's name to an error, which Node.js omits for errors on open files. */
+/**
+ * Adds the file's name to an error message. Node.js omits the name if the error comes from a file
+ * that is already open.
+ */
 function naming(file: string, error: unknown): unknown {
   if (error instanceof Error && !error.message.includes(file)) error.message += ` '${file}'`
   return error

@@ -1,12 +1,12 @@
 /**
  * A transaction log that is being written (docs/internals/decisions/0004-o-dsync.md).
  *
- * The preallocated part of the file has no disk blocks yet, and a write that needs a new block must
- * also wait for the file system's metadata. So such a write appends zeros to its bytes. That
- * allocates more blocks in advance, and the next writes don't have to wait.
+ * The preallocated part of the file has no disk blocks yet. A write that needs a new block is slow,
+ * because it also has to wait until the file system has written its metadata. So we append zeros to
+ * that write. The zeros allocate more blocks in advance, and the next writes don't have to wait.
  *
- * A write bypasses the page cache if it can. If the file system refuses that or writes only a part,
- * the same bytes are written again through the page cache.
+ * A write bypasses the page cache if it can. If the file system refuses this direct write or stores
+ * only a part of it, the same bytes are written again through the page cache.
  */
 import fs from 'node:fs'
 import { promisify } from 'node:util'
@@ -16,8 +16,8 @@ import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-block
 
 const ZEROS: Uint8Array = alignedZeros(256 << 10)
 /**
- * Only writes up to this size are padded with zeros. Longer ones need new blocks so often that
- * padding would only double the disk's work.
+ * The largest write that is padded with zeros to allocate disk blocks in advance. Larger writes
+ * would fill those blocks so quickly that writing the zeros would just double the disk's work.
  */
 const PADDED_WRITE_MAX_BYTES: number = 64 << 10
 
@@ -63,7 +63,10 @@ export class OpenLog implements LogFile {
   /** A second descriptor for the file, opened with O_DIRECT and O_DSYNC. */
   readonly #directFd: number | undefined
   readonly #syncAfterWrite: boolean
-  /** Undefined if all writes go through the page cache. */
+  /**
+   * Prepares the aligned blocks for direct writes. It is undefined if all writes go through the
+   * page cache.
+   */
   #blocks: DirectBlocks | undefined
   /** The preallocated size of the file. */
   #size = 0
@@ -133,15 +136,18 @@ export class OpenLog implements LogFile {
   }
 
   /**
-   * Returns the blocks for a direct write, unless rounding up to whole blocks would make the file
-   * longer.
+   * Returns `bytes` as whole blocks for a direct write. Returns undefined if a direct write isn't
+   * possible, for example because rounding up to whole blocks would make the file longer.
    */
   #blocksFor(bytes: Uint8Array, at: number): Uint8Array | undefined {
     if (blockEnd(at + bytes.length) > this.#size) return undefined
     return this.#blocks?.blocksFor(bytes, at)
   }
 
-  /** Returns whether the bytes are written. */
+  /**
+   * Tries a synchronous write that bypasses the page cache. Returns false if the bytes must be
+   * written through the page cache instead.
+   */
   #writeDirectNow(bytes: Uint8Array, at: number): boolean {
     const blocks = this.#blocksFor(bytes, at)
     if (blocks === undefined) return false
@@ -166,8 +172,8 @@ export class OpenLog implements LogFile {
   }
 
   /**
-   * Returns the buffers to write: `bytes`, followed by zeros that allocate the next blocks. A write
-   * that is repeated because the disk was full gets no zeros.
+   * Returns the buffers to write: `bytes`, followed by zeros. The zeros make the file system
+   * allocate the next blocks. No zeros are added when a write is retried because the disk was full.
    */
   #withZeros(bytes: Uint8Array, at: number): Uint8Array[] {
     const end = at + bytes.length

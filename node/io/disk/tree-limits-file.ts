@@ -1,6 +1,6 @@
 /**
- * The file `treeLimits` in dataDir, which has a line `id=bytes` for each voter. The file may be
- * missing.
+ * Reads and writes the file `treeLimits` in dataDir. It has a line `id=bytes` for each voter,
+ * giving the size of the largest tree that the voter can hold. The file may be missing.
  */
 import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'

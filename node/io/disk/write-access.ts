@@ -1,4 +1,7 @@
-/** Finds files that belong to another user, before a member changes anything in their folder. */
+/**
+ * Finds folders and transaction logs that this process can't write because another user owns them.
+ * A member runs this check before it changes any of its files.
+ */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -23,8 +26,8 @@ export function writeAccessProblem(folders: readonly string[]): string | undefin
 }
 
 /**
- * Checks a permission. Other errors, such as a read-only file system, count as unknown and are
- * reported later.
+ * Checks whether this process has a permission. Any error other than EACCES, such as a read-only
+ * file system, gives `unknown` and is reported later.
  */
 function accessTo(path: string, mode: number): 'granted' | 'denied' | 'unknown' {
   try {

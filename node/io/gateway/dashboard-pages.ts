@@ -48,9 +48,10 @@ const policy = (hosts: readonly string[]): string =>
   ].join('; ')
 
 /**
- * Returns the Content-Security-Policy sources that allow a host. A policy can't express IPv6
- * addresses or underscores, so for those the whole scheme is allowed. A host with other special
- * characters gets no source, because those characters could end the directive.
+ * Returns the Content-Security-Policy sources that allow connections to a host. A policy can't name
+ * an IPv6 address or a host with an underscore, so for such a host the result allows all of HTTP
+ * and HTTPS. The result is empty for a host with other special characters, because they could end
+ * the policy's directive.
  */
 function sourcesOf(host: string): readonly string[] {
   if (/^[a-z\d.-]+$/i.test(host)) return [`http://${host}:*`, `https://${host}:*`]

@@ -20,8 +20,9 @@ export interface GatewayAddress {
 }
 
 /**
- * Starts listening; rejects when the address cannot be bound. `otherwise` handles the requests
- * that the gateway does not. `onPlain` is called for each plaintext connection to a port with TLS.
+ * Starts an HTTP server for the gateway. Rejects if the address can't be bound. Requests that the
+ * gateway doesn't answer go to the callback `otherwise`. `onPlain` is called for each plaintext
+ * connection to a port with TLS.
  */
 export async function startWithGateway(
   otherwise: RequestListener,
@@ -59,9 +60,9 @@ export async function startWithGateway(
 }
 
 /**
- * Before Node.js 24.9, the HTTP server detaches every connection whose request offers an upgrade.
- * This function gives the connection back to the server, with the same request but without the
- * offer.
+ * Declines an offer to upgrade the protocol. Before Node.js 24.9, the HTTP server stops handling
+ * any connection whose request has an `Upgrade` header. This function hands the connection back to
+ * the server, and repeats the request without that header.
  */
 function declineUpgrade(
   server: Server,
@@ -79,12 +80,13 @@ function declineUpgrade(
 }
 
 /**
- * Closes a connection without traffic, unless its client is waiting for the member. A snapshot or
- * restore of a large tree takes minutes.
+ * Closes connections that have been idle for too long. A connection stays open while its client is
+ * waiting for the member's response, because a snapshot or restore of a large tree takes minutes.
  */
 function limitIdleTime(server: Server, idleTimeoutMs: number): void {
   server.on('request', (request, response) => {
-    // With this listener, Node.js no longer closes the connection itself at a timeout.
+    // Once a response has a `timeout` listener, Node.js doesn't close the connection at a timeout.
+    // The listener must do that.
     response.on('timeout', () => {
       const isMemberWorking = request.complete && !response.headersSent
       if (isMemberWorking) request.socket.setTimeout(idleTimeoutMs)

@@ -26,13 +26,19 @@ import { MemberProbe } from './member-probe.ts'
 import { type LoginRefusal, type LoginResult, PageLogin } from './page-login.ts'
 import { ZnodeRest } from './znode-rest.ts'
 
-/** Limit for one message. A request may span several messages. */
+/**
+ * The maximum size of one WebSocket message on `/zk`. A ZooKeeper request may span several
+ * messages.
+ */
 const ZK_MESSAGE_MAX_BYTES = 2 << 20
 const QUESTION_MAX_BYTES = 4096
 const VIEWERS_MAX = 100
-/** Limit for pongs that a client has not read. Above it, the connection is closed. */
+/**
+ * The maximum number of WebSocket pongs that may be waiting for a client to read them. If the
+ * client sends more pings than that without reading, its connection is closed.
+ */
 const UNREAD_PONGS_MAX = 500
-/** How long clients may read their last replies when the member stops. */
+/** When the member stops, WebSocket clients get this long to read their last replies. */
 const LAST_REPLIES_MS = 1000
 
 /**
@@ -48,7 +54,7 @@ export class Gateway {
   readonly #member: Server
   readonly #subjectOf: (socket: Socket) => string | undefined
   readonly #names: OwnNames
-  /** The host names from `dashboard.hosts`. */
+  /** The host names of proxies in front of the dashboard, from `dashboard.hosts`. */
   readonly #proxyNames: readonly string[]
   /** The login, or undefined if no password is needed. */
   readonly #login: PageLogin | undefined
@@ -60,8 +66,8 @@ export class Gateway {
   readonly #pages: DashboardPages
   readonly #rest: ZnodeRest
   /**
-   * One listener object for plaintext and one for TLS. They are reused, because connections are
-   * counted per listener object.
+   * The `Listener` objects that the gateway's client connections belong to, one for plaintext and
+   * one for TLS. Connections are counted per object, so all connections must share these two.
    */
   readonly #listeners: Readonly<Record<'plain' | 'secure', Listener>>
 
@@ -152,8 +158,8 @@ export class Gateway {
 
   /**
    * Refuses a request to the AdminServer if it comes from a web page whose host name could belong
-   * to an attacker. Returns whether it has refused. Requests from programs are allowed under any
-   * host name, as in Apache.
+   * to an attacker. Returns true if the request was refused. As in Apache, clients other than
+   * browsers may use any host name.
    */
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
     const reason = mayBePage(request) ? originRefusal(request, this.#names) : undefined
@@ -179,7 +185,10 @@ export class Gateway {
     })
   }
 
-  /** Admits requests from pages of this member, after the log-in if there is one. */
+  /**
+   * Decides whether to admit a request. It must not come from a foreign web page, and it must pass
+   * the dashboard's login if one is configured.
+   */
   #admit(request: IncomingMessage): LoginResult {
     const reason = originRefusal(request, this.#names, this.#login !== undefined, this.#proxyNames)
     if (reason !== undefined) return { refusal: { status: 403, reason }, headers: {} }
@@ -229,7 +238,8 @@ function answerPings(opened: WebSocket): void {
   let unread = 0
   opened.on('ping', data => {
     if (opened.readyState !== opened.OPEN) return
-    // Count only unread pongs. Long replies that are still being sent have their own limits.
+    // Count the pongs that are waiting to be sent, rather than all waiting bytes. Those bytes may
+    // belong to long replies, which have their own limits.
     if (unread >= UNREAD_PONGS_MAX) {
       opened.terminate()
       return

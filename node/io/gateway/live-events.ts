@@ -43,9 +43,10 @@ function beginningOf(text: string): string {
 type Facts = Pick<QuorumView, 'epoch' | 'leaderId' | 'isAppointed' | 'members'>
 
 /**
- * Yields events for a new leader and for changes of the configuration. They come from this member's
- * own view, taken while it has a leader. We don't use the new leader's answer to a poll, because it
- * might arrive before this member knows whether there was an election or a handover.
+ * Yields events for a new leader and for changes of the configuration. `before` and `after` are
+ * this member's own views of the ensemble, taken while it has a leader. We don't detect a new
+ * leader by polling the members. A poll could reveal the new leader before this member knows
+ * whether it was elected or took over in a handover.
  */
 export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Generator<LiveEvent> {
   const { epoch, leaderId: member, isAppointed } = after

@@ -17,15 +17,21 @@ export interface ParsedQuestion {
   readonly filter: string
   /** For a query about watches, the root of the subtree. */
   readonly path: string
-  /** For a ranking, the figure to sort by. */
+  /**
+   * For a query that ranks clients and paths by load, the figure to sort by, such as `requests` or
+   * `bytes`.
+   */
   readonly by: Figure
 }
 
 const ROWS_MAX = 1000
 const ROWS = 100
-/** A client may watch a path of a megabyte. Longer paths than this are cut. */
+/**
+ * Paths in a result are cut to this length, because a client may watch a path that is a megabyte
+ * long.
+ */
 const PATH_MAX_LENGTH = 1000
-/** Number of entries between two pauses for other work. */
+/** A query pauses after this many entries, so that the member can do other work. */
 const STEP = 256
 
 /** Parses a query. If it is invalid, returns the error message. */
@@ -107,8 +113,8 @@ function* sessionRows(
   for (const connection of view.connections()) {
     if (++seen % STEP === 0) yield ''
     if (connection.sessionId === 0n) continue
-    // Build the name only if there is a filter, because that takes longer than everything else
-    // here.
+    // Build the text to search only if there is a filter, because building it is the slowest part
+    // of this loop.
     if (wanted !== '' && !nameOf(sessionOf(connection)).includes(wanted)) continue
     if (!isShown()) continue
     const { lastResponseAtMs: atMs } = connection
@@ -121,8 +127,8 @@ function* sessionRows(
       if (++seen % STEP === 0) yield ''
       if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown()) continue
       const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
-      // We can't compute the idle time of a session on another member. The time of its last reply
-      // comes from that machine's clock, which can't be compared with ours.
+      // We can't compute the idle time of a session on another member. That member records the time
+      // of the last reply with its own clock, which can't be compared with ours.
       found.push({ ...session, member, idleMs: null, watches: watched })
     }
   }
@@ -163,8 +169,8 @@ function* countOf(
   wanted: ReadonlySet<SessionId>,
 ): Generator<string, ReadonlyMap<SessionId, number>> {
   const counts = new Map<SessionId, number>()
-  // An idle page asks for no rows, just to see whether the member still answers. Skip the counting
-  // for such a query.
+  // An idle dashboard page sends a query for zero rows, just to see whether the member still
+  // answers. Skip the counting for such a query.
   if (wanted.size === 0) return counts
   let seen = 0
   for (const [session, paths] of groups) {

@@ -20,7 +20,10 @@ import { answerQuestion, type ParsedQuestion, parseQuestion } from './live-quest
 import type { MemberProbe } from './member-probe.ts'
 import { type Clients, type CommandUrls, RemoteClients } from './remote-clients.ts'
 
-/** Figures are read at this interval. Changes in the ensemble are read at once. */
+/**
+ * The members' metrics are polled at this interval. A change in the ensemble triggers an immediate
+ * read.
+ */
 const POLL_MS = 1000
 const PING_MS = 30_000
 /**
@@ -39,7 +42,10 @@ interface LiveOptions {
   readonly timers: Timers
   readonly log: Log
   readonly isWritable: boolean
-  /** True if the dashboard has its own port, so pages get no links to AdminServers. */
+  /**
+   * True if the dashboard has its own port. In that case, the dashboard shows no links to
+   * AdminServers.
+   */
   readonly hasOwnPort: boolean
 }
 
@@ -54,10 +60,13 @@ export class LiveState {
   readonly #viewers = new Map<WebSocket, Viewer>()
   readonly #members = new Map<number, Member>()
   readonly #remote: RemoteClients
-  /** The events of the timeline, newest first. */
+  /**
+   * The recent events of the ensemble, which the dashboard shows as a timeline. The newest is
+   * first.
+   */
   #events: readonly LiveEvent[] = []
   #alarms: readonly Alarm[] = []
-  /** The state of the ensemble at the last check at which this member had a leader. */
+  /** The last state of the ensemble that this member saw while it had a leader. */
   #ensemble: QuorumView | undefined = undefined
   #isCheckScheduled = false
 
@@ -119,7 +128,7 @@ export class LiveState {
     this.#compareEnsemble()
     this.#update(probe.self())
     probe.others(state => {
-      // The last page may have disconnected by now.
+      // All dashboard pages may have disconnected while we waited for this answer.
       if (this.#viewers.size > 0) this.#update(state)
     })
     this.#dropRemoved()
@@ -206,8 +215,8 @@ export class LiveState {
       void this.#answerTop(socket, viewer, question)
       return
     }
-    // A query for zero rows only tests whether this member still answers, so don't ask the other
-    // members.
+    // A dashboard page asks for zero rows only to test whether this member still answers, so don't
+    // ask the other members.
     const urls = question.count === 0 ? new Map() : this.#otherUrls()
     if (urls.size === 0) this.#answer(socket, viewer, question, [])
     else void this.#remote.ask(urls).then(others => this.#answer(socket, viewer, question, others))

@@ -32,15 +32,15 @@ import { ObserverReports } from './observer-reports.ts'
 
 const ANSWER_MS = 900
 /**
- * The minimum time between the two request counts from which a rate is computed. A shorter time
- * would contain too few requests.
+ * A request rate is computed from two readings of a member's request counters. The readings must be
+ * at least this far apart, because a shorter interval would contain too few requests.
  */
 const RATE_MIN_MS = 500
 const RATE_MAX_MS = 10_000
 /**
  * When an observer without a `server.N` line stops answering, we wait this long before we report a
- * new state for it. It may just be shutting down: such an observer stops answering before the
- * leader reports that it has left.
+ * new state for it. The observer may just be shutting down, and it takes a moment until the leader
+ * reports that the observer has left.
  */
 const LEAVING_MS = 3000
 
@@ -50,11 +50,11 @@ export class MemberProbe {
   readonly #urls: ReadonlyMap<number, string>
   readonly #links: ReadonlyMap<number, string>
   readonly #observers = new ObserverReports(systemClock)
-  /** The last two counts of each member, older first. */
+  /** The last two readings of each member's request counters, with the older reading first. */
   readonly #counts = new Map<number, readonly RequestCounts[]>()
   /**
-   * The members with a query in progress. The value is true if the member must be asked again when
-   * its answer arrives, because that answer may be outdated.
+   * The members that are being queried. The value is true if the pending answer may already be
+   * outdated. The member is then queried again as soon as that answer arrives.
    */
   readonly #asking = new Map<number, boolean>()
   /** Members whose last query timed out. */
@@ -101,16 +101,19 @@ export class MemberProbe {
   }
 
   /**
-   * The URLs of the AdminServers, as a browser reaches them. Observers without a `server.N` line
-   * are left out. Users type passwords into the page, so it must never switch to an address that
-   * isn't in the configuration.
+   * Returns the URLs at which a browser can reach the AdminServers. Observers without a `server.N`
+   * line are left out. Users type passwords into the dashboard, so the dashboard must never switch
+   * to an address that isn't in the configuration.
    */
   pageUrls(): readonly string[] {
     const members = this.#view.quorum()?.members ?? []
     return members.map(member => this.#links.get(member.id) ?? this.#known(member).admin ?? '')
   }
 
-  /** The path of this member's commands, which is assumed to be the same on all members. */
+  /**
+   * The URL path of this member's AdminServer commands. We assume that all members use the same
+   * path.
+   */
   get commandUrl(): string {
     return this.#config.commandUrl
   }
@@ -164,8 +167,8 @@ export class MemberProbe {
   }
 
   /**
-   * Queries a member, and notes the observers that a voter reports. Returns undefined unless the
-   * expected member answers.
+   * Queries a member. If that member is a voter, this also records the observers that it reports.
+   * Returns undefined if no answer comes, or if a different member answers.
    */
   async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
     const url = `${known.admin}${this.#config.commandUrl}`
@@ -173,8 +176,9 @@ export class MemberProbe {
     const [monitor, zabState, disk, observers] = await Promise.all(
       commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )
-    // Check the id, because with several members on one machine, a different member may listen at
-    // this address. While a member has no leader, only its answer to `disk` has its id.
+    // Check the id in the answers. If several members share a machine, a different member may be
+    // listening at this address. A member without a leader reports its id only in the answer to
+    // `disk`.
     const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
       id => id === undefined || id === known.id,
     )
@@ -247,8 +251,9 @@ export class MemberProbe {
 
   /**
    * Returns a member's client address. If its `server.N` line has a wildcard such as 0.0.0.0, we
-   * use its quorum host. If the line has no client address, we assume that the member has the same
-   * `clientPort` as this one, unless it shares its machine with another member.
+   * use its quorum host. If the line has no client address, we assume that the member uses the same
+   * `clientPort` as we do. Two members on one machine can't use the same port, so we don't guess
+   * for them.
    */
   #clientAddressOf(member: MemberView): HostAndPort | undefined {
     const { id, clientAddress, quorumAddresses } = member

@@ -1,4 +1,4 @@
-/** The sessions and watches of the other members, from the commands of their AdminServers. */
+/** Fetches the sessions and watches of the other members from their AdminServers. */
 import { askHttp } from '../../../lib/base/io/ask.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
@@ -10,12 +10,15 @@ export interface RemoteSession {
   readonly timeoutMs: number | null
 }
 
-/** The watched paths, by the session in hex. */
+/** Maps each session id, in hex, to the paths that the session watches. */
 type WatchedPaths = ReadonlyMap<string, readonly string[]>
 
 export interface RemoteWatches {
   readonly data: WatchedPaths
-  /** The child watches, which Apache's members and earlier releases don't list. */
+  /**
+   * The child watches. Undefined if the member runs Apache or an earlier zkcluster release, because
+   * those don't list child watches.
+   */
   readonly children: WatchedPaths | undefined
 }
 

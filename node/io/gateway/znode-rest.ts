@@ -64,7 +64,10 @@ export class ZnodeRest {
   readonly #member: Server
   readonly #isWritable: boolean
   readonly #callerOf: (request: IncomingMessage) => Caller
-  /** Sessions by address and credentials, so that the requests of a script share one. */
+  /**
+   * The open sessions, keyed by the caller's address and credentials, so that all requests from one
+   * script share a session.
+   */
   readonly #sessions = new Map<string, ZnodeSession>()
 
   constructor(member: Server, isWritable: boolean, callerOf: (request: IncomingMessage) => Caller) {
@@ -227,7 +230,7 @@ function credentialsOf(header: string | undefined): Credentials | undefined {
   return { scheme, auth: Buffer.from(auth, 'latin1') }
 }
 
-/** Size of a request besides its path and value. */
+/** An allowance for the bytes of a request other than its path and value. */
 const OVERHEAD_BYTES = 128
 
 async function bodyOf({ request, path, requestMaxBytes }: ParsedRequest): Promise<Uint8Array> {

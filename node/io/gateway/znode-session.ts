@@ -20,8 +20,8 @@ const IDLE_MS = 3000
 /** The time limit for a reply. Without a quorum, a reply may not come for a long time. */
 const ANSWER_MS = 10_000
 /**
- * The memory needed per byte of a reply, because a list of names is converted to strings and then
- * to JSON.
+ * How many bytes of memory are needed to handle one byte of a reply. A list of child names is
+ * converted to strings and then to JSON, so it is held several times.
  */
 const PARSED_PER_BYTE = 4
 
@@ -66,8 +66,8 @@ export class ZnodeSession implements Transport {
   #idle: NodeJS.Timeout | undefined = undefined
 
   /**
-   * `onEnd` is called when the session accepts no more requests. If the member accepts no more
-   * clients, that already happens in the constructor.
+   * `onEnd` is called when the session stops accepting requests. If the member refuses the new
+   * connection, `onEnd` is called before the constructor returns.
    */
   constructor(
     member: Server,
@@ -141,7 +141,7 @@ export class ZnodeSession implements Transport {
     return 0
   }
 
-  /** Does nothing: the connection itself queues the requests. */
+  /** Does nothing, because a paused `Connection` buffers incoming requests itself. */
   pause(): void {}
 
   resume(): void {}
@@ -170,8 +170,8 @@ export class ZnodeSession implements Transport {
   }
 
   /**
-   * Sends the requests in a new turn of the event loop, because the member processes one client at
-   * a time.
+   * Passes the queued requests to the member in a later turn of the event loop. The member may be
+   * in the middle of serving a client now, and it serves only one at a time.
    */
   #push(): void {
     const frames = this.#requests.take()

@@ -24,7 +24,10 @@ export interface AdminGuardOptions {
   readonly trustsForwardedFor: boolean
   /** Names by which browsers reach the member, besides those in the `server.N` lines. */
   readonly hostNames?: readonly string[] | undefined
-  /** Subject of a client certificate that may replace credentials. */
+  /**
+   * Returns the subject of the socket's client certificate, which the caller can use to
+   * authenticate.
+   */
   readonly subjectOf?: ((socket: Socket) => string | undefined) | undefined
 }
 
@@ -50,15 +53,16 @@ export class AdminGuard {
   }
 
   /**
-   * Whether the request comes from a user or program on this machine. A web page counts only if it
-   * is a page of this member: the local browser may also show pages of other sites.
+   * Checks whether the request comes from a user or program on this machine. A request from a web
+   * page counts as local only if the page belongs to this member, because a local browser may also
+   * show pages of other sites.
    */
   isLocal(request: IncomingMessage): boolean {
     if (!isLocal(request) || isFromElsewhere(request)) return false
     return !mayBePage(request) || originRefusal(request, this.#names) === undefined
   }
 
-  /** Returns a refusal unless the credentials have all permissions on the root znode. */
+  /** Returns a refusal unless the request's credentials grant all permissions on the root znode. */
   authorize(request: IncomingMessage): Refusal | undefined {
     const header = request.headers.authorization
     if (header === undefined) {

@@ -77,8 +77,9 @@ class AdminHttp {
     this.#guard = new AdminGuard(options)
     const intervalMs = options.view.snapshots.rateLimiterIntervalMs
     this.#limiters = {
-      // Apache treats the configured interval as microseconds for snapshots, which makes it 1,000
-      // times shorter. We do the same, because backup tools rely on the shorter limit.
+      // Apache treats the configured interval as microseconds instead of milliseconds when it
+      // limits snapshots. The interval is then 1,000 times shorter. We do the same, because backup
+      // tools rely on the shorter interval.
       snapshot: new IntervalLimiter(intervalMs / 1000),
       restore: new IntervalLimiter(intervalMs),
     }
@@ -138,7 +139,7 @@ class AdminHttp {
     return this.#guard.authorize(request) ?? this.#guard.limit(name, request, nowMs)
   }
 
-  /** Pages for health probes. All other paths outside the command URL do not exist. */
+  /** Serves the pages for health probes. Any other path outside `admin.commandURL` gets a 404. */
   #health(response: ServerResponse, path: string): void {
     const page = healthPage(path, this.#options.view, this.#options.pod)
     if (page === undefined) sendWhole(response, 404)
@@ -230,7 +231,10 @@ class AdminHttp {
     sendJson(response, status, [...commandAnswer(SHED, Object.entries(fields), error)].join(''))
   }
 
-  /** Checks a command that needs POST and credentials even if it comes from this machine. */
+  /**
+   * Returns a refusal unless the request uses POST, has valid credentials and is within the rate
+   * limit. These rules apply even to requests from this machine.
+   */
   #refusePost(name: string, request: IncomingMessage): Refusal | undefined {
     const refused = this.#guard.authorize(request)
     if (refused !== undefined) return refused

@@ -11,7 +11,7 @@ const PERIOD_MS = 10
 const MICROSECONDS_PER_MS = 1000
 const MICROSECONDS_PER_SECOND = 1e6
 
-/** Names after `nodejs_eventloop_lag_`, with their help texts. */
+/** The help text of each gauge, keyed by the part of its name after `nodejs_eventloop_lag_`. */
 const LAGS = {
   min_seconds: 'The minimum recorded event loop delay.',
   max_seconds: 'The maximum recorded event loop delay.',
@@ -34,7 +34,7 @@ interface LagSample {
 }
 
 export class EventLoopLag {
-  /** Microseconds between two ticks of the timer. */
+  /** The time between two runs of the periodic timer, in microseconds. */
   readonly summary: Summary = new Summary(PREFIX, true)
   readonly #alarm: Alarm
 

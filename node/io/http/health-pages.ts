@@ -14,7 +14,8 @@ interface HealthPage {
 }
 
 /**
- * Facts about a pod: its id, its snapshot size and free disk space, and the hash of its settings.
+ * Information about a pod: its member id, its snapshot size and free disk space, and the hash of
+ * its settings.
  */
 export interface PodFacts {
   readonly id: number

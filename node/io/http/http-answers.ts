@@ -7,7 +7,10 @@ interface Answer {
   readonly pieces: Pieces
 }
 
-/** Sends an answer with its length. Node.js leaves out the body if the request is HEAD. */
+/**
+ * Sends a complete response with a Content-Length header. Node.js leaves out the body for a HEAD
+ * request.
+ */
 export function sendWhole(
   response: ServerResponse,
   status: number,
@@ -19,7 +22,10 @@ export function sendWhole(
   response.writeHead(status, { ...headers, 'Content-Length': body.length }).end(body)
 }
 
-/** Shorter answers are sent as a whole with their length, as Apache does. */
+/**
+ * A response that is shorter than this is sent in one piece with a Content-Length header, as Apache
+ * ZooKeeper does.
+ */
 const SHORT_LENGTH = 64 << 10
 
 /**

@@ -19,8 +19,8 @@ export async function listen(
   port: number,
   descriptors: Descriptors = DESCRIPTORS,
 ): Promise<RunningServer> {
-  // This listener runs first. If the limit is reached, the other listeners see a closed socket, as
-  // if the client had left.
+  // This listener runs first, and closes the socket if the limit on file descriptors is reached. To
+  // the other listeners, that looks as if the client had left.
   server.prependListener('connection', socket => void descriptors.take(socket, LEFT_BY.http))
   const bound = await bind(server, { port, host: await bindHost(host) })
   return { port: bound, close: () => close(server) }
@@ -50,8 +50,8 @@ export async function listenTls(
     socket.once('close', () => sockets.delete(socket))
   })
   const running = await listen(front, host, port)
-  // `server` never listens itself, so emit the event by hand. Node.js starts its check for slow
-  // requests only at this event.
+  // `front` listens on the port and passes its connections to `server`, which never listens itself.
+  // Emit the event by hand, because Node.js starts its check for slow requests only at this event.
   server.emit('listening')
   return {
     port: running.port,
@@ -85,7 +85,8 @@ export function createHttpServer(
   // getter that loads the whole fetch client, so each start would take 28 ms here instead of 2.
   const http = process.getBuiltinModule('node:http')
   return http.createServer({ shouldUpgradeCallback: isUpgraded }, (request, response) => {
-    // A response gets the socket when the previous one has been sent.
+    // With pipelined requests, Node.js assigns the socket to a response only after the previous
+    // response has been sent.
     if (response.socket === null) response.once('socket', () => onRequest(request, response))
     else onRequest(request, response)
   })

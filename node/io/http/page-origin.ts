@@ -4,7 +4,7 @@ import { isIP } from 'node:net'
 import type { AdminView } from '../../admin/view.ts'
 import { parseUrl } from './parse-url.ts'
 
-/** Host names that belong to members. */
+/** Returns the host names that belong to members of this ensemble. */
 export type OwnNames = () => readonly string[]
 
 /** The hosts of the `server.N` lines, and those of `dashboard.hosts`. */
@@ -25,8 +25,10 @@ export function ownNames(view: AdminView, hostNames: readonly string[] = []): Ow
 const INTERNAL = /^[^.]+$|\.(?:localhost|local|internal|svc)$/
 
 /**
- * Returns why a request is refused, or undefined if it comes from a program or from a page of this
- * host and port. `proxyNames` are the hosts of proxies, which may replace the Host header.
+ * Returns the reason for refusing a request, or undefined if the request is allowed. A request is
+ * allowed if it doesn't come from a web page, or if the page has the same host and port as the
+ * request. Pages from the proxies in `proxyNames` are allowed too, because a proxy may replace the
+ * Host header.
  */
 export function originRefusal(
   { headers, socket }: { readonly headers: IncomingMessage['headers']; readonly socket: object },
@@ -59,7 +61,8 @@ export function originRefusal(
     return page !== null && parseUrl(`${page.protocol}//${host.trim()}`)?.host === page.host
   }
   if (page?.host === at.host || proxyNames.some(isPage)) return undefined
-  // The name under which the browser has reached the proxy must be safe from DNS rebinding too.
+  // Behind a proxy, `X-Forwarded-Host` is the host name that the browser used. Check that name for
+  // DNS rebinding too.
   if (isPage(forwarded)) {
     return originRefusal({ headers: { host: forwarded.trim() }, socket: {} }, names, hasLogin)
   }
@@ -67,8 +70,8 @@ export function originRefusal(
 }
 
 /**
- * Whether a page of another host or port has sent the browser here, for example by a link or in a
- * hidden frame. Such a request may read, but change nothing.
+ * Whether the request was triggered by a web page from another host or port, for example through a
+ * link or a hidden frame. Such a request may read data, but must not change anything.
  */
 export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   const site = headers['sec-fetch-site']
@@ -76,9 +79,10 @@ export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): 
 }
 
 /**
- * Whether a request may come from a web page. The check looks for headers that browsers send. A
- * page's scripts can change some of them, but cannot remove them. Node.js sends one `Sec-Fetch-`
- * header too, but can be told apart, because browsers send either all of those headers or none.
+ * Whether a request might come from a web page. The check looks for headers that browsers send. A
+ * page's scripts can change some of these headers, but can't remove them. Node.js sends some of
+ * them too, but can be recognised: it sends `Sec-Fetch-Mode` without `Sec-Fetch-Site`, whereas
+ * browsers send both or neither.
  */
 export function mayBePage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   if ('sec-fetch-mode' in headers && !('sec-fetch-site' in headers)) return false

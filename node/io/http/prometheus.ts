@@ -36,10 +36,13 @@ import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 const OPEN_FDS = 'process_open_fds'
-/** If collecting one metric takes longer than this, clients are served before the next one. */
+/**
+ * If collecting one metric takes longer than this, the member serves its clients before it collects
+ * the next metric.
+ */
 const LONG_MS = 1
 
-/** The longest period of a timer. */
+/** The longest interval that Node.js timers accept, about 25 days. */
 const NEVER_MS: number = 2 ** 31 - 1
 
 interface Family {
@@ -93,7 +96,9 @@ export class PrometheusExporter implements PrometheusView {
     })
   }
 
-  /** Returns a quantile over the scrape window, or NaN if the window has no observations. */
+  /**
+   * Returns a quantile of the recent observations (see `ScrapeWindow`), or NaN if there are none.
+   */
   quantile(summary: Summary, q: number): number {
     return summary.quantileSince(this.#window.begin(summary), q) ?? Number.NaN
   }
@@ -192,9 +197,9 @@ function stateFamilies(view: AdminView): Family[] {
  * includes only metrics that mean the same in Node.js.
  */
 function runtimeFamilies(process: readonly Family[], view: AdminView | undefined): Family[] {
-  // Alerts for Apache watch the area `heap` to learn that the znodes will soon no longer fit. So we
-  // report the memory of the znodes as `heap`. They are stored outside the JavaScript heap, which
-  // we report as `nonheap`.
+  // Alerts that were written for Apache use the memory area `heap` to detect that the znodes are
+  // running out of memory. So we report the znodes' memory as `heap`, although it lies outside the
+  // JavaScript heap. We report the JavaScript heap as `nonheap`.
   const tree = view?.memory()
   const runtime = getHeapStatistics()
   const memory = (kind: string, heap: number | undefined, nonheap: number): Family => {
@@ -216,7 +221,10 @@ function runtimeFamilies(process: readonly Family[], view: AdminView | undefined
   return families
 }
 
-/** Counts and sums of garbage collections, by kind. */
+/**
+ * Returns the number of garbage collections of each kind and their total duration, under the JVM's
+ * metric name.
+ */
 function garbageFamily(pauses: Family): Family {
   const samples = [...pauses.samples]
     .filter(({ name }) => name.endsWith('_count') || name.endsWith('_sum'))
@@ -246,7 +254,8 @@ function* familyText({ name, help, type, samples }: Family, names: ReadonlySet<s
 
 function formatSample({ name, labels, value }: PrometheusSample): string {
   if (labels.length === 0) return `${name} ${formatValue(value)}`
-  // The old Java library writes a comma after the last label. It is part of the format.
+  // Write a comma after every label, including the last. The old Prometheus library for Java does
+  // that, and our format matches it.
   const text = labels.map(([label, of]) => `${label}="${escapeLabel(of)}",`).join('')
   return `${name}{${text}} ${formatValue(value)}`
 }
@@ -261,8 +270,9 @@ function escapeHelp(text: string): string {
 }
 
 /**
- * Loads prom-client only when needed, since it would slow down every start. `isRuntimeExported` is
- * metricsProvider.exportJvmInfo. With a view, a scrape includes the member's state.
+ * Creates the exporter. prom-client is imported here, because a static import would slow down every
+ * start. `isRuntimeExported` is the setting metricsProvider.exportJvmInfo. If `view` is given, a
+ * scrape also includes the member's state.
  */
 export async function makePrometheusExporter(
   metrics: Metrics,

@@ -19,12 +19,12 @@ interface Mark {
 export class ScrapeWindow {
   readonly #marks = new WeakMap<Summary, readonly Mark[]>()
   #step = 0
-  /** Step of the last scrape. */
+  /** The value of `#step` at the time of the last scrape. */
   #scrapedStep = Number.POSITIVE_INFINITY
 
   /**
-   * The distribution at the start of the window, or undefined if the window starts before the first
-   * mark.
+   * Returns the summary's distribution as it was saved at the start of the window. Returns
+   * undefined if the window starts before the first saved distribution.
    */
   begin(summary: Summary): SummaryMark | undefined {
     const first = this.#firstStep
@@ -36,7 +36,10 @@ export class ScrapeWindow {
     this.#scrapedStep = this.#step
   }
 
-  /** Called at every step. `summaries` are those that need a window. */
+  /**
+   * Advances the window by one step. Call this every `STEP_MS`, with the summaries that need a
+   * window.
+   */
   moveOn(summaries: Iterable<Summary>): void {
     this.#step++
     for (const summary of summaries) this.#mark(summary)
@@ -49,8 +52,9 @@ export class ScrapeWindow {
   }
 
   /**
-   * Saves the summary's current distribution as a new mark. Of the older marks, it keeps the one at
-   * the start of the window, and those that may become the start later.
+   * Saves a copy of the summary's current distribution, which we call a mark. Of the older marks,
+   * it keeps only the one at the start of the window, and those from the last minute. The window
+   * may later start at one of those.
    */
   #mark(summary: Summary): void {
     const first = this.#firstStep

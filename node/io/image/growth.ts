@@ -13,8 +13,9 @@ import { listFolder } from './list-folder.ts'
 const ANSWER_MS = 3000
 
 /**
- * Makes an empty member wait for every voter before it elects a leader, if another listed server is
- * still standalone.
+ * Checks whether this member has no data while another member in its configuration still runs
+ * standalone. If so, the returned config makes this member wait for all voters before it elects a
+ * leader.
  */
 export async function deferToStandalone(config: Config): Promise<Config> {
   const { quorum, client } = config

@@ -49,8 +49,8 @@ function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): 
     ['secureClientPort', client.secure],
   ] as const) {
     if (address === undefined) continue
-    // If the configuration has only a port, Java prints the wildcard address before the slash as
-    // well.
+    // Imitate Java: if only a port is configured, the wildcard address appears both before and
+    // after the slash.
     const name = isAnyHost(address.host) && configured(config, key) ? address.host : ''
     log.info(`binding to port ${name}/${address.host}:${address.port}`)
   }

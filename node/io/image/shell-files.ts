@@ -11,8 +11,8 @@ const LIMIT_MS = 10_000
 const FLAGS: readonly string[] = ['JVMFLAGS', 'SERVER_JVMFLAGS', 'CLIENT_JVMFLAGS']
 
 /**
- * The script that runs the files. It checks their syntax first, because bash would otherwise skip
- * the rest of a file after an error and continue.
+ * The bash script that runs zookeeper-env.sh and java.env. It checks each file's syntax first.
+ * After a syntax error, bash would otherwise skip the rest of that file and carry on.
  */
 const SCRIPT = `for file; do bash -n "$file" || exit; . "$file" >&2; done
 printf '%s\\0' ${FLAGS.map(name => `"\${${name}-}"`).join(' ')}`
@@ -25,9 +25,9 @@ export function shellFilesIn(folder: string): readonly string[] {
 }
 
 /**
- * Runs the files, and returns the environment with the Java flags that they set. Only our drop-in
- * replacements for other ZooKeeper images run the files, because other images may have no shell.
- * Throws ConfigError.
+ * Runs zookeeper-env.sh and java.env, and returns the environment with the Java flags that they
+ * set. The files are run only in our images that are drop-in replacements for other ZooKeeper
+ * images. Other images may have no shell. Throws ConfigError.
  */
 export function withShellFiles(
   environment: Environment,

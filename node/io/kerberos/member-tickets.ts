@@ -18,25 +18,29 @@ import { systemClock, systemTimers } from '../clock.ts'
 
 export interface LinkKerberos {
   /**
-   * Starts fetching tickets. `known` returns the configurations whose members may connect, and for
-   * which tickets are needed.
+   * Starts fetching tickets. `known` returns the ensemble configurations that this member knows.
+   * Any member in those configurations may connect to this one, and this one needs a ticket for
+   * each of them.
    */
   start(known: () => readonly Membership[]): void
   stop(): void
   /**
-   * Begins the accepting side of a login. Returns undefined if other members log in with a
-   * password.
+   * Starts authenticating a member that has connected to this one. Returns undefined if other
+   * members log in with a password.
    */
   accept(): SaslSide | undefined
   /**
-   * Begins a login at another member. Returns undefined if this member uses a password, and rejects
-   * if there is no ticket.
+   * Starts logging in to the member at `host`. Returns undefined if this member uses a password.
+   * Rejects if there is no ticket for that host.
    */
   open(host: string): Promise<Opening> | undefined
 }
 
 const CHECK_MS = 1000
-/** How often names are resolved again, because DNS may change or may not know a new member yet. */
+/**
+ * The interval at which host names are resolved again. DNS records may change, and a new member may
+ * not be in DNS yet.
+ */
 const LOOK_UP_AGAIN_MS = 30_000
 
 interface CanonicalName {

@@ -16,7 +16,7 @@ import { type AddressOptions, SYSTEM_DIALER, socketTransport } from './transport
 interface ElectionPortOptions extends AddressOptions, ElectionSettings {
   readonly auth: LinkAuth
   readonly listenOnAllIps: boolean
-  /** How often binding the port is attempted, or 0 for no limit. */
+  /** The number of attempts to bind the port, or 0 for no limit. */
   readonly portBindRetries: number
   readonly keepAlive: boolean
 }

@@ -42,7 +42,10 @@ export const NO_AUTH: LinkAuth = {
   accepted: (_socket, onReady) => onReady(),
 }
 
-/** Wraps the connections so that they authenticate before their protocol begins. */
+/**
+ * Wraps `security` so that each new connection authenticates before the quorum or election protocol
+ * begins.
+ */
 export function withAuth(security: LinkSecurity, auth: LinkAuth): LinkSecurity {
   return {
     open: (address, keepAlive, onReady) => {
@@ -58,7 +61,10 @@ export type PresentPasswords = () => Pick<QuorumSaslConfig, 'users' | 'login'> |
 
 interface SaslOptions {
   readonly sasl: Pick<QuorumSaslConfig, 'learnerRequired' | 'serverRequired' | 'users' | 'login'>
-  /** The current passwords, which replace those of `sasl` for each new connection. */
+  /**
+   * Returns the current passwords. Each new connection uses these instead of the passwords in
+   * `sasl`.
+   */
   readonly passwords?: PresentPasswords | undefined
   readonly kerberos?: LinkKerberos | undefined
   readonly isFipsMode: boolean
@@ -109,8 +115,8 @@ export class SaslAuth implements LinkAuth {
   }
 
   /**
-   * Runs the exchange once the Kerberos ticket is available. A missing ticket isn't logged here,
-   * because `MemberTickets` has already logged the reason.
+   * Waits for a Kerberos ticket, and then runs the authentication exchange. A failure to get the
+   * ticket isn't logged here, because `MemberTickets` has already logged the reason.
    */
   #runWithTicket(socket: Socket, opening: Promise<Opening>, onReady: () => void): void {
     const fail = ({ message }: Error): void => void socket.destroy(new Error(`SASL: ${message}`))

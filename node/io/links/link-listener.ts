@@ -28,7 +28,10 @@ export async function listenForLinks(
   }
 }
 
-/** Like `bindHost`, with a warning if other machines could not connect there. */
+/**
+ * Like `bindHost`, but warns if a host name resolves to a loopback address, which other machines
+ * can't reach.
+ */
 export async function linkHost(host: string, log?: Log): Promise<string | undefined> {
   const at = await bindHost(host)
   if (at !== undefined && isLoopback(at) && !isLoopback(host)) {

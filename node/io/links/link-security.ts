@@ -1,4 +1,7 @@
-/** Connections between members, up to the point where their protocol begins. */
+/**
+ * Opens and accepts connections between members, and hands each one over when it is ready for the
+ * members' own protocol.
+ */
 import { connect, type Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { lookupMember } from '../net/member-lookup.ts'

@@ -1,12 +1,18 @@
-/** Below this speed (200 Mbit/s), sending data takes longer than compressing it. */
+/**
+ * The speed (200 Mbit/s) below which compression pays off, because sending data takes longer than
+ * compressing it.
+ */
 const SLOW_BYTES_PER_MS = 25_000
 /**
- * The speed is judged only after this much waiting, because shorter waits can also come from a busy
- * event loop.
+ * The speed isn't evaluated until the sender has waited this long for the socket in total. A
+ * shorter wait could also be caused by a busy event loop.
  */
 const JUDGED_AFTER_MS = 50
 
-/** The speed of a link, as measured while its socket was full. */
+/**
+ * Measures the speed of a link between members. It counts only the periods in which the socket's
+ * send buffer was full.
+ */
 export class LinkSpeed {
   #bytes = 0
   #waitedMs = 0

@@ -84,8 +84,8 @@ export class MemberNetwork extends QuorumLinks implements Network {
   }
 
   /**
-   * Exposes the part of the election port that a migration uses to test whether the old members can
-   * reach this member.
+   * Gives access to the election port's reachability test. During a migration, it shows whether the
+   * old members can reach this member.
    */
   get election(): Pick<ElectionPort, 'askToCall' | 'callers'> {
     return this.#election

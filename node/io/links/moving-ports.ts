@@ -10,7 +10,10 @@ export class MovingPorts {
   #ports: readonly MovingPort[]
   #isStopped = false
 
-  /** Apart from the ports in `opened`, nothing is bound until `follow` is called. */
+  /**
+   * `opened` lists the ports that are already bound. No other port is bound until `follow` is
+   * called.
+   */
   constructor(options: MovingPortOptions, opened: readonly [HostPort, Listening][] = []) {
     this.#options = options
     this.#ports = opened.map(([address, current]) => new MovingPort(options, current, address))

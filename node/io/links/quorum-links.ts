@@ -78,8 +78,8 @@ export class QuorumLinks {
   #ports: MovingPorts | undefined = undefined
   #listening: LinkPort | undefined = undefined
   /**
-   * The quorum port of a member that doesn't lead. It is open only so that other members can test
-   * whether they can reach it.
+   * The quorum port while this member isn't the leader. The port is kept open so that other members
+   * can test whether they can reach it, and serves no other purpose.
    */
   #checkedPorts: MovingPorts | undefined = undefined
   #nextLink = 1
@@ -298,8 +298,8 @@ export class QuorumLinks {
   }
 
   /**
-   * Closes a link early if the other side can be reached over another network, instead of
-   * waiting for syncLimit.
+   * Closes a link if its address stops responding while another address of the same member still
+   * responds. This is faster than waiting for syncLimit.
    */
   #watch(link: Link, addresses: readonly HostPort[]): void {
     if (!hasSpareAddress(addresses, this.#options)) return
@@ -321,8 +321,8 @@ export class QuorumLinks {
 
   #makePorts(name: LinkPort): MovingPorts {
     return this.#portsFor(name, socket => {
-      // Any peer may connect here, so accept no snapshots and only packets of limited size.
-      // Otherwise a peer could fill our memory.
+      // Any peer may connect to this port, and could try to fill our memory. So the link gets no
+      // database to load a snapshot into, and accepts only packets of limited size.
       const link = this.#adopt(socket, undefined)
       this.#events?.onAccepted(link.id)
     })
@@ -402,9 +402,9 @@ export class QuorumLinks {
 }
 
 /**
- * Pauses the socket until the next turn of the event loop, so that other sockets get their turn.
- * Node.js reads a busy socket many times in one turn, and each chunk of a long history takes tens
- * of milliseconds to process.
+ * Pauses the socket until the next iteration of the event loop, so that other sockets are served
+ * too. Without the pause, Node.js would read a busy socket many times in one iteration. When a long
+ * history arrives, each of those reads takes tens of milliseconds to process.
  */
 function rest(socket: Socket): void {
   socket.pause()

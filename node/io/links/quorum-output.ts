@@ -1,6 +1,7 @@
 /**
- * The output of a quorum link, in order. While a snapshot is sent or a history is compressed, later
- * packets wait behind it. Afterwards, those packets are sent as fast as the other side reads.
+ * Sends the packets of a quorum link in order. Later packets wait in a queue while a snapshot is
+ * being sent, or while past transactions (a history) are being compressed. The queued packets are
+ * then sent as fast as the other member reads them.
  */
 import type { Socket } from 'node:net'
 import { promisify } from 'node:util'
@@ -26,9 +27,9 @@ import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
 /**
- * The limit for the packets that queue up while a snapshot is being sent. Sending a snapshot can
- * take a long time even if the learner reads fast, so this is higher than `UNSENT_MAX_BYTES`. Both
- * limits are capped at `backlogBytes`, so they are equal on a member with little memory.
+ * The size limit for the packets that queue up while a snapshot is being sent. It is higher than
+ * `UNSENT_MAX_BYTES`, because sending a snapshot can take a long time even if the learner reads
+ * fast. Both limits are capped at `backlogBytes`, so they are equal on a member with little memory.
  */
 const BEHIND_MAX_BYTES: number = 1 << 30
 /** Waiting packets are written in pieces of at least this size. */
@@ -38,9 +39,12 @@ const OUTPUT_START_BYTES = 16_384
 const OUTPUT_KEEP_BYTES: number = 1 << 20
 
 interface OutputOptions {
-  /** If true, histories are compressed even on fast links. */
+  /** If true, the transactions that `sendHistory` sends are compressed even on fast links. */
   readonly isAlwaysPacked: boolean
-  /** The limit for data that the other member hasn't read yet (`NetworkMemory`). */
+  /**
+   * Returns how many bytes may be queued for the other member before the link is closed (see
+   * `NetworkMemory`).
+   */
   readonly backlogBytes: () => number
 }
 
@@ -68,12 +72,14 @@ export class QuorumOutput {
   readonly #speed = new LinkSpeed()
   #out = new Writer(OUTPUT_START_BYTES)
   /**
-   * The pieces that precede `#out` in the next write: the data of large packets, and the bytes
-   * between them.
+   * The chunks that the next write sends before the contents of `#out`. The data of a large packet
+   * isn't copied into `#out`, but becomes a chunk of its own. The bytes that were buffered before
+   * that data become a chunk too, which keeps the order.
    */
   readonly #pieces: Uint8Array[] = []
   /**
-   * The packets that are queued behind a transfer, or undefined if packets can be sent directly.
+   * The packets that wait while a snapshot is being sent or past transactions are being compressed.
+   * Undefined if packets can be sent directly.
    */
   #behind: Ring<QuorumPacket | History> | undefined = undefined
   #behindBytes = 0
@@ -101,7 +107,8 @@ export class QuorumOutput {
   }
 
   /**
-   * Queues a packet, which leaves with the next `flush` at the latest. Its data must never change.
+   * Queues a packet for the next `flush`. The packet's data may be sent without being copied, so
+   * the caller must never change it.
    */
   send(packet: QuorumPacket): void {
     if (this.#behind !== undefined) this.#wait(this.#behind, packet)
@@ -115,7 +122,10 @@ export class QuorumOutput {
     out.clear()
   }
 
-  /** Sends PROPOSAL and COMMIT of each entry, compressed on a slow link. */
+  /**
+   * Sends a PROPOSAL and a COMMIT packet for each entry. On a slow link, the packets are
+   * compressed.
+   */
   sendHistory(entries: readonly Entry[], last: Zxid): void {
     const history = { packets: packetsOf(entries), last }
     if (this.#behind !== undefined) {
@@ -158,7 +168,8 @@ export class QuorumOutput {
     const mustWait = socket.writableLength > 0
     socket.write(mustWait ? Buffer.from(view) : view)
     if (hasPieces) socket.uncork()
-    // If the queue is empty, the operating system accepted the bytes during the call.
+    // The buffer can be reused if the socket got a copy, or if the socket's queue is empty. An
+    // empty queue means that the operating system accepted the bytes during `write`.
     const isTaken = mustWait || socket.writableLength === 0
     if (isTaken && out.bytes.length <= OUTPUT_KEEP_BYTES) out.clear()
     else this.#out = new Writer(OUTPUT_START_BYTES)
@@ -239,7 +250,10 @@ export class QuorumOutput {
     return this.#isClosed || this.#socket.destroyed
   }
 
-  /** Resolves when the socket has drained or has closed. Other callbacks run in between. */
+  /**
+   * Resolves when the socket has drained or has closed. It always yields to the event loop, so that
+   * other callbacks can run.
+   */
   async #taken(): Promise<void> {
     this.#events.onProgress()
     const socket = this.#socket

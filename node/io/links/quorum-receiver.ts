@@ -24,9 +24,9 @@ interface Incoming {
   readonly zxid: Zxid
   readonly database: Database
   readonly parser: TreeParser
-  /** Undefined for an uncompressed tree. */
+  /** Decompresses the incoming tree. Undefined if the tree is sent uncompressed. */
   readonly blocks: BlockReader | undefined
-  /** The received part of the signature. */
+  /** The bytes of `SNAPSHOT_SIGNATURE` that have arrived so far. */
   signature: Uint8Array
 }
 
@@ -41,7 +41,11 @@ export class QuorumReceiver {
   #history: BlockReader | undefined = undefined
   #isCollecting = false
 
-  /** Without `newDatabase`, trees and histories are refused, since only a leader sends them. */
+  /**
+   * `newDatabase` creates the database that a received snapshot is loaded into. Pass undefined if
+   * the other end is a learner. The receiver then refuses snapshots and compressed transaction
+   * histories, which only a leader may send.
+   */
   constructor(maxFieldBytes: number, newDatabase: (() => Database) | undefined) {
     this.#stream = new PacketStream(maxFieldBytes)
     this.#maxField = maxFieldBytes
@@ -49,8 +53,8 @@ export class QuorumReceiver {
   }
 
   /**
-   * True if the last chunk completed nothing, and was only appended to a large packet. Such a chunk
-   * takes hardly any time to process.
+   * True if the last chunk completed no packet or snapshot. For example, the chunk was only
+   * appended to a large packet that is still incomplete, which takes hardly any time.
    */
   get isCollecting(): boolean {
     return this.#isCollecting
@@ -170,8 +174,8 @@ class BlockReader {
   #kept: Uint8Array = NOTHING
 
   /**
-   * Calls back with every complete block, decompressed. Returns how many bytes of the
-   * chunk were blocks.
+   * Decompresses each complete block and passes it to `onBlock`. Returns the number of bytes
+   * consumed from `chunk`. Any bytes after the end marker are left for the caller.
    */
   push(chunk: Uint8Array, onBlock: (bytes: Uint8Array) => void): number {
     const kept = this.#kept.length

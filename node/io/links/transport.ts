@@ -27,8 +27,8 @@ export function socketTransport(security: LinkSecurity, keepAlive = false): Tran
       socket.off('error', onError)
       events.onReady(socket)
     })
-    // Prepend the listener, so that `onAccepted` comes before `onReady`. Without a TLS handshake,
-    // `onReady` is called by another listener for the same event.
+    // Prepend this listener, so that `onAccepted` is called before `onReady`. On a plaintext
+    // socket, another listener calls `onReady` on the same `connect` event.
     socket.prependOnceListener('connect', () => events.onAccepted()).on('error', onError)
     return () => {
       isWanted = false

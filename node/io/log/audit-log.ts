@@ -11,7 +11,10 @@ interface AuditSink {
   close(): Promise<void>
 }
 
-/** Time, level and logger come first, as in Apache's logging configuration. */
+/**
+ * The logger name. Each line starts with the time, the level and this name, as in Apache's logging
+ * configuration.
+ */
 const LOGGER = 'audit.Slf4jAuditLogger'
 
 export class AuditLog implements Audit {
@@ -56,8 +59,8 @@ export class LoggedAudit implements Audit {
 }
 
 /**
- * Limit for lines that wait for a slow disk. Further lines are dropped, and the server log reports
- * their number.
+ * The maximum total size of the audit lines that are waiting to be written. If a slow disk causes
+ * more to pile up, further lines are dropped. The server log reports how many were dropped.
  */
 export const PENDING_BYTES_MAX: number = 16 * 1024 * 1024
 
@@ -72,7 +75,10 @@ interface AuditFileOptions {
   readonly log: Log
 }
 
-/** Runs one append at a time. Each writes all lines that have arrived meanwhile. */
+/**
+ * Appends lines to the audit file, with one write in progress at a time. Each write contains all
+ * lines that have arrived since the previous write began.
+ */
 export class AuditFile implements AuditSink {
   readonly #options: AuditFileOptions
   #pending: string[] = []

@@ -15,7 +15,8 @@ export function standardOutput(): Output {
   process.stdout.on('error', () => undefined)
   const kind = fstatSync(STDOUT)
   if (kind.isFIFO() || kind.isSocket() || process.stdout.isTTY) return process.stdout
-  // Write directly, because the stream of Node.js would stop for good after the disk was full once.
+  // Bypass `process.stdout`, because that stream would stop for good after the first write to a
+  // full disk.
   return { writableLength: 0, write: (line: string) => writeSync(STDOUT, line) > 0 }
 }
 
@@ -28,14 +29,16 @@ export function writesToJournal(): boolean {
   return process.env['JOURNAL_STREAM'] === `${dev}:${ino}`
 }
 
-/** Limit for lines that a slow reader has not read yet. Further lines are dropped. */
+/**
+ * The maximum size of the log output that may wait for a slow reader. Further lines are dropped.
+ */
 const UNREAD_BYTES_MAX: number = 16 * 1024 * 1024
 
 /**
- * Returns a function that writes a line of the server log and never fails, because a member must
- * keep running even if it can't log. Lines are dropped if the disk is full, or if the reader of a
- * pipe has stalled and queued lines would fill the memory. `onLost` gets the number of dropped
- * lines once a line can be written again.
+ * Returns a function that writes a line of the server log. That function never fails, because a
+ * member must keep running even if it can't log. It drops lines if the disk is full, or if too much
+ * output is waiting for a stalled reader. As soon as a line can be written again, `onLost` is
+ * called with the number of dropped lines.
  */
 export function lineWriter(
   output: Output,

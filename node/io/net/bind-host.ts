@@ -6,9 +6,9 @@ import { IP_STACK, resolveMember } from './member-lookup.ts'
 /**
  * Returns the `host` option for `listen` of node:net. For 0.0.0.0 it returns undefined, which means
  * all IPv4 and IPv6 addresses, as in Java. For a name with both kinds of address, such as
- * localhost, it returns the first IPv4 address. Java listens there too, and other members connect
- * there. Resolved names are cached, so a newly elected leader can open its port without DNS.
- * Rejects if the name doesn't exist.
+ * localhost, it returns the first IPv4 address. Java would listen on that address too, and it is
+ * the one that other members connect to. Resolved names are cached, so a newly elected leader can
+ * open its port without DNS. Rejects if the name doesn't exist.
  */
 export async function bindHost(host: string): Promise<string | undefined> {
   if (IP_STACK.isIpv4Only && isAnyHost(host)) return ANY_HOST

@@ -6,9 +6,10 @@ import type { Socket } from 'node:net'
 import { maxDescriptors } from '../process/system-info.ts'
 
 /**
- * Descriptors that each kind of connection must leave free. The process itself uses 30 to 40.
- * Client connections are refused first, so that probes and monitoring can still connect over HTTP.
- * HTTP connections are refused next, so that other members can still connect.
+ * How many file descriptors each kind of connection must leave free. The process itself uses 30 to
+ * 40. As descriptors run out, client connections are refused first, so that probes and monitoring
+ * can still connect over HTTP. HTTP connections are refused next, so that other members can still
+ * connect.
  */
 export const LEFT_BY = { clients: 96, http: 80, members: 64 } as const
 
@@ -22,8 +23,9 @@ export class Descriptors {
   }
 
   /**
-   * Counts a new connection until it closes. If the limit is reached, closes the connection and
-   * returns false.
+   * Counts the descriptor of a new connection as used until the connection closes. If the
+   * connection would leave fewer than `left` descriptors free, it is closed instead and the result
+   * is false.
    */
   take(socket: Socket, left: number): boolean {
     if (this.max === undefined) return true

@@ -15,9 +15,9 @@ export class HandshakeQueue {
     const begin = this.#waiting.shift()
     this.#isRoundUsed = begin !== undefined
     if (begin === undefined) return
-    // Count a waiting handshake as a newly accepted connection. Like a connection in the listen
-    // backlog, it needs its own round of the event loop, so the `FairQueue` has to leave time for
-    // it.
+    // Report the handshake as a newly accepted connection, so that the `FairQueue` pauses its work
+    // to let the event loop run. Each waiting handshake needs its own iteration of the event loop,
+    // just like a connection in the listen backlog.
     countNewConnection()
     setImmediate(this.#beginNext)
     begin()

@@ -29,8 +29,8 @@ export const resolveHost: Lookup = (host, done) => {
 }
 
 /**
- * Resolves a member's name, and rejects only if it has never been resolved. A member listens at the
- * first address.
+ * Resolves a member's host name to its IP addresses. The member listens on the first of them.
+ * Earlier answers are remembered, so this rejects only if no lookup of the name has ever succeeded.
  */
 export function resolveMember(name: string): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {

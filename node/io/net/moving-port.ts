@@ -39,7 +39,10 @@ export class MovingPort {
    */
   #bound: HostPort | undefined
   #address: HostPort | undefined
-  /** Number of the latest move. Pending work of earlier moves is ignored. */
+  /**
+   * The number of times that the address has changed. A pending attempt to bind uses this number to
+   * notice that its address is outdated.
+   */
   #moves = 0
   #isStopped = false
 
@@ -64,7 +67,10 @@ export class MovingPort {
     return this.#address
   }
 
-  /** Binds the new address before it leaves the old one, and retries until that succeeds. */
+  /**
+   * Moves the port to `address`, and retries until that address is bound. The old address keeps
+   * accepting connections until then, unless both addresses have the same port number.
+   */
   moveTo(address: HostPort): void {
     const former = this.#address
     if (this.#isStopped) return

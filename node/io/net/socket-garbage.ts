@@ -5,23 +5,25 @@
 import { collectYoung } from '../process/garbage.ts'
 
 /**
- * How many bytes are read between two collections. Node.js allocates a buffer for each read from a
- * socket, and a write is copied into one or two more. V8 lets 64 MB or more of such garbage pile up
- * before it collects, and glibc doesn't return that memory to the system.
+ * The number of bytes that are read between two garbage collections. Node.js allocates a buffer for
+ * each read from a socket, and the data of a write request is copied into one or two more buffers.
+ * V8 lets 64 MB or more of this garbage pile up before it collects, and glibc doesn't return that
+ * memory to the system.
  *
- * With a smaller value, the writes in flight would survive two collections, move to the old
- * generation, and stay there until a full collection.
+ * With a smaller value, the buffers of write requests in flight would survive two collections. They
+ * would then move to the old generation, and stay there until a full collection.
  */
 const COLLECTED_EVERY_BYTES: number = 4 << 20
 
 /**
- * How many sockets are accepted between two collections. In Node.js a socket survives young
- * collections even after it has closed. If collections were rarer, V8 would copy thousands at once,
- * and all clients would wait tens of milliseconds.
+ * The number of sockets that are accepted between two garbage collections. In Node.js, even a
+ * closed socket survives a collection of the young generation, and V8 has to copy every object that
+ * survives. With rarer collections, V8 would copy thousands of sockets at once, and all clients
+ * would wait tens of milliseconds.
  */
 const COLLECTED_EVERY_SOCKETS = 128
 
-/** One count for all sockets, because they share one heap. */
+/** These counters cover all sockets together, because the sockets share one heap. */
 let receivedBytes = 0
 let acceptedSockets = 0
 

@@ -52,8 +52,9 @@ export class SocketTransport implements Transport {
   send(bytes: Uint8Array, length: number): boolean {
     const socket = this.#socket
     if (!socket.writable) return true
-    // Gather bytes only while waiting for 'drain' or for the backlog. Otherwise no later event
-    // would send the gathered bytes.
+    // Collect small outputs in a buffer, but only if the socket is waiting for 'drain' or
+    // `#backlog` is being written. The buffer is sent when that has finished. At any other time,
+    // nothing would trigger sending it.
     if ((socket.writableNeedDrain || this.#backlog !== undefined) && length < GATHERED_BYTES) {
       this.#gather(bytes, length)
       return true
@@ -91,8 +92,9 @@ export class SocketTransport implements Transport {
     this.#passOn()
     this.#writeBacklog(Number.POSITIVE_INFINITY)
     this.#socket.end()
-    // Discard further input. Unread data would hide that the client has closed its side, and would
-    // make the kernel reset the connection before the client has read the last replies.
+    // Keep reading, and discard the input. If input stayed unread, we wouldn't notice when the
+    // client closes its side. The kernel would also reset the connection before the client has read
+    // the last replies.
     this.resume()
     // A client that does not close its side must not keep this socket open.
     this.#lastWordsLimit = setTimeout(() => this.reset(), LAST_WORDS_MS).unref()
@@ -138,8 +140,9 @@ export class SocketTransport implements Transport {
       this.#backlogBytes += bytes.length
       if (!isSlicing) this.#writeBacklog(this.#writeMaxBytes)
     } else if (queuedBytes >= SMALL_OUTPUT_BYTES) {
-      // Use a callback to learn when the bytes are sent. When memory is short, a connection may
-      // have to wait for output that is too small to cause a 'drain' event.
+      // When memory is short, the connection may be paused until this output has been sent. The
+      // output may be too small to cause a 'drain' event, so use a callback to learn when it has
+      // been sent.
       socket.write(bytes, this.#written)
     } else socket.write(bytes)
   }

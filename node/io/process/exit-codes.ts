@@ -11,7 +11,5 @@ export const EXIT_ADMIN = 4
 export const EXIT_STORAGE = 10
 /** The election port cannot be bound. */
 export const EXIT_ELECTION_PORT = 14
-/**
- * The member has stopped, and wants its service manager to start it again. Apache has no such code.
- */
+/** The member has stopped so that its service manager will restart it. Apache has no such code. */
 export const EXIT_RESTART = 75

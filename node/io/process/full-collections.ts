@@ -4,11 +4,14 @@ import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { collectAll, isHeapSmall } from './garbage.ts'
 
 /**
- * Collections are made rarer only if the memory limit is at least this. With less memory, the extra
- * garbage might not fit next to the tree.
+ * `collectRarely` takes effect only if the memory limit is at least this large. With less memory,
+ * there might be no room for both the tree and the extra garbage.
  */
 const SPARE_FROM_BYTES: number = 1 << 30
-/** A tree must have shrunk by at least this much to be worth the pause of a collection. */
+/**
+ * A full collection pauses the member, so it is worthwhile only if the tree has shrunk by at least
+ * this much.
+ */
 const MUCH_DELETED_BYTES: number = 32 << 20
 const PERIOD_MS = 1000
 
@@ -16,11 +19,12 @@ const PERIOD_MS = 1000
 const Growth = { loading: 1000, smallHeap: 300, asV8Decides: 0 } as const
 
 /**
- * Makes V8 collect less often. The tree and the buffers of sockets lie outside the heap, but V8
- * counts them as growth of the heap, and a small heap may grow by only 8 MB. So a busy member would
- * collect several times a second and spend a tenth of its CPU time on freeing almost nothing.
+ * Makes V8 run full garbage collections less often. The tree and the socket buffers lie outside the
+ * heap, but V8 counts them as heap growth. If the heap is small, V8 starts a collection after only
+ * 8 MB of growth. So a busy member would collect several times a second, and spend a tenth of its
+ * CPU time freeing almost nothing.
  *
- * Call this function before the tree is loaded, and call the function that it returns afterwards.
+ * Call this function before the tree is loaded. After loading, call the function that it returns.
  */
 export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>): () => void {
   if (limitBytes < SPARE_FROM_BYTES) return () => undefined
@@ -29,8 +33,9 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
     if (percent !== present) setFlagsFromString(`--heap-growing-percent=${percent}`)
     present = percent
   }
-  // Allow the extra growth only for a small heap. V8 already gives a larger heap enough headroom,
-  // and letting it grow fourfold would use too much memory.
+  // Let a small heap grow fourfold between collections, but leave a larger heap to V8's own rules.
+  // V8 already gives a larger heap enough headroom, and growing it fourfold would use too much
+  // memory.
   const follow = (): void => allow(isHeapSmall() ? Growth.smallHeap : Growth.asV8Decides)
   allow(Growth.loading)
   return () => {
@@ -40,9 +45,9 @@ export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>)
 }
 
 /**
- * Runs one full collection when the tree has lost half of its size and has stopped shrinking.
- * Otherwise V8 would keep the heap that it needed for the deletions, and an idle member would never
- * collect again.
+ * Runs one full garbage collection after the tree has lost half of its size and has stopped
+ * shrinking. The heap grows while the deletions are processed. V8 wouldn't release that memory by
+ * itself, because an idle member never triggers another collection.
  */
 export function collectAfterDeletions(
   treeBytes: () => number,

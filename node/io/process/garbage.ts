@@ -1,7 +1,7 @@
 /**
- * Lets the member trigger garbage collections itself. V8 schedules collections only by the size of
- * its own heap. Dead buffers pile up outside that heap in the meantime, and the C library never
- * returns their peak memory to the system.
+ * Lets the member trigger garbage collections itself. V8 schedules collections based only on the
+ * size of its own heap. Between collections, unused buffers pile up outside that heap. Even after
+ * they are freed, the C library doesn't return their memory to the system.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -19,7 +19,7 @@ export function collectYoung(): void {
   collect({ type: 'minor' })
 }
 
-/** Frees all garbage. Takes ten milliseconds and more. */
+/** Frees all garbage. This takes at least ten milliseconds. */
 export function collectOld(): void {
   collect({ type: 'major' })
 }

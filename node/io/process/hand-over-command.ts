@@ -5,7 +5,10 @@
 import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
 import { NOT_LEADING } from '../../admin/own-commands.ts'
 
-/** The default credentials, which are enough if the root znode's ACL lets every user change it. */
+/**
+ * The default credentials. They name no real user, and work only if the root znode's ACL gives all
+ * permissions to everyone.
+ */
 export const DEFAULT_AUTH = 'digest anybody:anybody'
 
 export interface HandOverRequest {
@@ -23,7 +26,10 @@ export interface HandOverRequest {
 
 const ANSWER_MS = 2000
 const CHANGE_MS = 15_000
-/** Polling more often would take CPU time from the members that change roles. */
+/**
+ * The pause between two polls for the new leader. A shorter pause would take CPU time from the
+ * members while they change roles.
+ */
 const POLL_MS = 100
 
 /** Runs the hand-over and returns the exit code, which is 0 once another member leads. */

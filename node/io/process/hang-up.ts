@@ -2,9 +2,10 @@
 import { isatty } from 'node:tty'
 
 /**
- * Calls `stop` at SIGHUP, but only if the process has a terminal. `nohup` makes a process ignore
- * the signal, but Node.js resets that setting, and would exit without a message. A process started
- * by `nohup` or a service manager has no terminal, so we ignore the signal for it.
+ * Calls `stop` on SIGHUP if the process has a terminal, and ignores the signal otherwise. A process
+ * that was started by `nohup` or a service manager has no terminal. `nohup` sets the signal to be
+ * ignored, but Node.js resets that setting. Without this handler, the process would exit without a
+ * message even under `nohup`.
  */
 export function onHangUp(stop: () => void): void {
   const hasTerminal = [0, 1, 2].some(file => isatty(file))

@@ -1,6 +1,6 @@
 /**
- * The health check that works for every configuration. The image's HEALTHCHECK falls back on it
- * (tools/docker-healthcheck.sh), and `zk health` runs it too, also with Node.js 20.
+ * A health check that works with every configuration. The image's HEALTHCHECK uses it as a fallback
+ * (tools/docker-healthcheck.sh). `zk health` uses it too, so it must also run on Node.js 20.
  */
 import { readFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
@@ -15,11 +15,13 @@ import { programNamed } from './run-program.ts'
 const TIMEOUT_MS = 3000
 
 /**
- * Checks the member that `args` and the environment configure. Returns undefined if it serves in a
- * quorum, and otherwise the problem. If the AdminServer doesn't confirm that the member serves, we
- * check the client port too. The member may be running without its AdminServer, because another
- * program has taken that port. If there is no plaintext client port and the AdminServer demands
- * client certificates, a running process counts as healthy.
+ * Checks the health of the member that is configured by `args` and the environment. Returns
+ * undefined if the member serves in a quorum, and otherwise the problem.
+ *
+ * It asks the AdminServer first. If that doesn't confirm that the member serves, it tries the
+ * client port, because a member runs without its AdminServer if another program has taken the
+ * AdminServer's port. Neither check is possible if the AdminServer demands client certificates and
+ * there is no plaintext client port. A running process then counts as healthy.
  */
 export async function healthProblem(
   args: readonly string[],
@@ -47,7 +49,9 @@ export async function healthProblem(
     : `the AdminServer at ${place} says ${status}`
 }
 
-/** Words that start a member and do not belong to its configuration. */
+/**
+ * Command-line words that only start a member. They aren't among the arguments that configure it.
+ */
 const STARTERS: ReadonlySet<string> = new Set(['zkServer.sh', 'start-foreground'])
 
 /**
@@ -63,9 +67,9 @@ export async function memberArguments(program: string): Promise<readonly string[
 }
 
 /**
- * The arguments of this container's member. The member is either the container's first process, or
- * appears in the command line of an init process (`docker run --init`). Outside a container, this
- * returns nothing.
+ * Returns the command-line arguments of the member in this container. They are read from the
+ * container's first process, which is either the member or an init process that started it (`docker
+ * run --init`). Outside a container, the result is empty.
  */
 export function containerArguments(
   program: string,
@@ -79,13 +83,17 @@ export function containerArguments(
   }
   const place = words.findIndex(word => basename(word) === basename(program))
   const args = place === -1 ? [] : words.slice(place + 1)
-  // If the member's process has replaced itself with another program, the init process still shows
-  // the original command line. Those arguments aren't a member's.
+  // The first argument may name another program, as in `docker run IMAGE bash`. Our process then
+  // replaces itself with that program, but the container's init process still shows our original
+  // command line. No member runs in that case, so return no arguments.
   const [first = ''] = args
   return STARTERS.has(first) || programNamed(first) === undefined ? args : []
 }
 
-/** Asks with `srvr`, which every member answers. */
+/**
+ * Checks whether the member at this address is serving, and isn't read-only. It uses `srvr`,
+ * because every member answers that command.
+ */
 async function servesAt(place: HostPort): Promise<boolean> {
   const { host, port } = near(place)
   const mode = srvrMode((await askPlainWord(host, port, 'srvr', TIMEOUT_MS)).text)

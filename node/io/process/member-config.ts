@@ -60,7 +60,8 @@ export function loadMemberConfig(
     const withFlags = withShellFilesFor(args, environment)
     let config = args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags)
     if (standsInFor(environment) === undefined) {
-      // The tarball's zkServer.sh has run these files already.
+      // Warn that the shell scripts next to zoo.cfg are ignored, unless the tarball's zkServer.sh
+      // has already run them.
       const unread = environment.has('ZK_SHELL_FILES_RUN')
         ? []
         : shellFilesBeside(config.configPath)
@@ -111,8 +112,8 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   const findings = new Findings()
   const variables = new BitnamiVariables(environment, reader(findings), findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
-  // Helm charts set the log level ERROR by default. We use `warn` instead, because otherwise the
-  // administrator would miss the warning in which a member asks for a decision.
+  // Helm charts set the log level to ERROR by default. We use `warn` instead, because ERROR would
+  // hide the warnings in which a member asks the administrator for a decision.
   return level === 'error' ? 'warn' : level
 }
 
@@ -191,7 +192,10 @@ function javaProperties(): ReadonlyMap<string, string> {
   ])
 }
 
-/** Uses the image's environment, and writes missing files like the image's entry point. */
+/**
+ * Builds the configuration from the container's environment variables. It also writes any missing
+ * files, as the image's entry point does.
+ */
 export function writeImageFiles(environment: ReadonlyMap<string, string>): Config {
   const { directories, files, ...setup } = fromEnvironment(environment)
   const config = checked(setup.config, environment)
@@ -201,8 +205,9 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
       makeDirs(dirname(file.path))
       writeWhole(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
     } catch (error) {
-      // The container may be read-only, or run as a user that cannot write to /conf. The member
-      // does not need the file, because it can generate zoo.cfg again at each start.
+      // The container may be read-only, or run as a user that cannot write to /conf. Ignore that
+      // error for zoo.cfg. The member doesn't need that file, because it can generate the content
+      // again at each start.
       const { code } = error as NodeJS.ErrnoException
       if ((code !== 'EROFS' && code !== 'EACCES') || file.path !== config.configPath) throw error
     }

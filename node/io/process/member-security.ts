@@ -1,4 +1,7 @@
-/** Security of a member's ports. This part is loaded at every start. */
+/**
+ * Sets up TLS and Kerberos for a member's ports. This file is loaded at every start, so it imports
+ * the code for either one only if it is configured.
+ */
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'

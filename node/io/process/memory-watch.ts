@@ -8,7 +8,8 @@ import type { Log, Timers } from '../../../lib/base/ports.ts'
 import { anonymousBytes, maxMemoryBytes } from './process-memory.ts'
 
 /**
- * The interval between checks. At startup, a member may exceed its memory within a second or two.
+ * The interval between checks. It is short, because a starting member may reach its memory limit
+ * within a second or two.
  */
 const PERIOD_MS = 1000
 /**

@@ -25,7 +25,7 @@ interface Mount {
 }
 
 /**
- * Waits for the disks of zoo.cfg and of the data to be mounted, and returns whether that happened
+ * Waits until the disks that hold zoo.cfg and the data are mounted. Returns whether that happened
  * in time. `args` are the member's command line arguments.
  */
 export async function awaitMounts(args: readonly string[]): Promise<boolean> {
@@ -113,7 +113,10 @@ function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
   }
 }
 
-/** Unlike `realpath`, this also follows a link whose target doesn't exist yet. */
+/**
+ * Resolves the symbolic links in a path. Unlike `realpath`, this also follows a link whose target
+ * doesn't exist yet.
+ */
 function followLinks(path: string, followed: { links: number } = { links: 0 }): string {
   if (path === dirname(path)) return path
   const folder = followLinks(dirname(path), followed)

@@ -7,7 +7,10 @@ const [MAJOR = 0, MINOR = 0] = process.versions.node.split('.').map(Number)
 /** Whether this Node.js is older than the versions that we support in production. */
 export const IS_OLDER_NODE: boolean = MAJOR < 24 || (MAJOR === 24 && MINOR < 9)
 
-/** Turns off what this Node.js cannot do, and adds warnings about it. */
+/**
+ * Returns the configuration, adapted to an older Node.js. Features that the running Node.js doesn't
+ * support are turned off, and warnings are added.
+ */
 export function fitToNode(config: Config): Config {
   if (!IS_OLDER_NODE) return config
   const { quorum } = config

@@ -1,4 +1,7 @@
-/** Where the member on this machine listens, for commands that only ask it about its state. */
+/**
+ * Finds the ports on which the local member listens. It is used by commands that only query the
+ * member's state.
+ */
 import { resolve } from 'node:path'
 import {
   ANY_HOST,
@@ -18,14 +21,14 @@ export interface OwnPorts {
   readonly secure: HostPort | undefined
   /** The AdminServer's address. Undefined if it is disabled, or if its port is not known. */
   readonly admin?: HostPort | undefined
-  /** Why this user could not load the whole configuration. */
+  /** The permission error that kept the current user from loading the whole configuration. */
   readonly denied?: string
 }
 
 /**
- * Reads the ports of the local member. A monitoring user can often read zoo.cfg, but neither `myid`
- * nor the JAAS file. The client ports then come from zoo.cfg alone. Throws like `readMemberConfig`
- * if zoo.cfg alone doesn't determine them.
+ * Reads the ports of the local member. A monitoring user can often read zoo.cfg, but not `myid` or
+ * the JAAS file. In that case, the client ports are taken from zoo.cfg alone. If zoo.cfg isn't
+ * enough to determine them, this rethrows the error from `readMemberConfig`.
  */
 export function ownPorts(
   args: readonly string[],
@@ -48,8 +51,9 @@ export function ownPorts(
 }
 
 /**
- * Returns the address that `key` and its `…Address` key configure. Without them, returns the client
- * address that all `server.N` lines have in common.
+ * Returns the address that is configured by `key` and its companion key, such as
+ * `clientPortAddress`. If `key` isn't set, returns the client address that all `server.N` lines
+ * have in common.
  */
 function addressOf(
   entries: ReadonlyMap<string, string>,

@@ -23,11 +23,11 @@ const LOG_MARK = 'zkcluster-member'
 export interface PodPaths {
   readonly data: string
   readonly log: string
-  /** Mount of the immutable ConfigMap. */
+  /** The mount path of the immutable ConfigMap, which contains zoo.cfg. */
   readonly config: string
-  /** Mount of the ConfigMap that follows the cluster's state. */
+  /** The mount path of the ConfigMap that the operator updates as the cluster's state changes. */
   readonly ensemble: string
-  /** The file in which the kubelet names the pod. */
+  /** The hosts file, into which the kubelet writes the pod's full DNS name. */
   readonly hosts: string
 }
 
@@ -43,9 +43,15 @@ export interface PreparedPod {
   readonly id: number
   /** The zoo.cfg to start with. */
   readonly configPath: string
-  /** Settings that the member re-reads. */
+  /**
+   * The file with the settings that can change while the member runs. The member reads it
+   * periodically.
+   */
   readonly settingsPath: string
-  /** The domain of the new members. It is set only if this member started during a migration. */
+  /**
+   * The DNS domain of the new ensemble's pods. It is set only if this member started during a
+   * migration.
+   */
   readonly migrating?: string
 }
 
@@ -122,8 +128,9 @@ function readDisk(volume: string, paths: PodPaths, hasLog: boolean): PodDisk {
     dynamicCfg: readDynamic(paths.data, zooCfg),
     hasData: hasFiles(join(paths.data, 'version-2')),
     epoch: readNumber(join(paths.data, 'version-2', EPOCH_FILES.current)),
-    // A missing marker means that the transaction log is lost, but only if the data volume has been
-    // prepared. On a new member, no marker has been written yet.
+    // When the volumes are prepared, the data volume gets `myid` and zoo.cfg, and the log volume
+    // gets a marker file. So the transaction log is lost if those two files exist but the marker
+    // file doesn't.
     isLogLost: hasLog && myid !== undefined && zooCfg !== undefined && !isMarked,
     wipedAt: read(join(paths.data, 'conf', 'wiped-at'))?.trim(),
     restored: read(join(paths.data, 'conf', 'restored'))?.trim(),
@@ -135,7 +142,8 @@ function readDisk(volume: string, paths: PodPaths, hasLog: boolean): PodDisk {
 function readForeign(volume: string, { data, log }: PodPaths, hasLog: boolean): ForeignDisk {
   const has = (root: string, kind: string): boolean =>
     list(join(root, 'version-2')).some(name => name.startsWith(kind))
-  // Images of Apache ZooKeeper mount the volume one level higher, so `data` is a folder in it.
+  // Look for ZooKeeper data outside our data directory. Other ZooKeeper images use different
+  // layouts, so their data may be at the top of the volume or in one of its subfolders.
   const [plain, bitnami] = [volume, dataDirOn(volume, 'Bitnami')].map(at => join(at, 'version-2'))
   const elsewhere = [
     volume,
@@ -145,7 +153,7 @@ function readForeign(volume: string, { data, log }: PodPaths, hasLog: boolean): 
   ]
     .filter(folder => folder !== data)
     .map(folder => join(folder, 'version-2'))
-    // Unreadable folders such as lost+found do not count.
+    // Skip folders that can't be read, such as lost+found.
     .find(path => existsSync(path) && hasFiles(path))
   return {
     data: { hasSnapshots: has(data, 'snapshot.'), hasLogs: has(data, 'log.') },
@@ -170,16 +178,17 @@ function begin(
   if (start.isCopy) {
     process.stdout.write('the disk is that of another ensemble: only its data is kept\n')
     if (start.epoch !== undefined) forgetEnsemble(join(paths.data, 'version-2'), start.epoch)
-    // Keep the old zoo.cfg and its dynamic files until the new zoo.cfg is written. If the member
-    // crashes before that, their member list still shows that this disk is a copy from another
-    // ensemble.
+    // Keep the old zoo.cfg and its dynamic files until the new zoo.cfg is written. They list the
+    // old members, which is how we recognise a disk from another ensemble. If the member crashes
+    // before the new zoo.cfg exists, the next start needs that list again.
     const others = list(conf).filter(name => !/^zoo\.cfg(\.dynamic\.[0-9a-f]+)?$/.test(name))
     for (const name of others) rmSync(join(conf, name), { recursive: true })
   }
   makeDirs(conf)
   if (start.wipe !== undefined) write(join(conf, 'wiped-at'), `${start.wipe.version}\n`)
-  // Write the marker before zoo.cfg. Otherwise a crash in between would leave a configuration
-  // without a marker, and the next start would conclude that the transaction log is lost.
+  // Write the log volume's marker file before zoo.cfg. In the other order, a crash in between would
+  // leave a zoo.cfg without a marker file, and the next start would conclude that the transaction
+  // log is lost.
   if (hasLog) write(join(paths.log, LOG_MARK), `${start.id}\n`)
   const configPath = join(conf, 'zoo.cfg')
   write(configPath, start.zooCfg)
@@ -192,8 +201,8 @@ function begin(
   // Write `myid` after all the files above, because its presence means that the disk is completely
   // prepared.
   write(join(paths.data, 'myid'), `${start.id}\n`)
-  // Write this file last. If the member crashes before it exists, the next start prepares the
-  // restored disk again.
+  // The file `restored` records that a disk from a restore has been prepared, so write it only
+  // after `myid`. If the member crashes before that, the next start prepares the disk again.
   if (start.restored !== undefined) {
     write(join(conf, 'restored'), `${start.restored}\n`)
   }
@@ -208,7 +217,7 @@ function write(path: string, text: string): void {
   if (read(path) !== text) writeWhole(path, text)
 }
 
-/** Turns the data in `directory` into that of a new ensemble, which begins after `epoch`. */
+/** Prepares the data in `directory` for use by a new ensemble, whose epochs begin after `epoch`. */
 function forgetEnsemble(directory: string, epoch: number): void {
   // Delete the files that identify the old ensemble. Otherwise the old and the new ensemble
   // couldn't be told apart.

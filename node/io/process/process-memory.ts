@@ -12,33 +12,41 @@ import { socketBytesByPeer } from './socket-table.ts'
  */
 const NEAR: number = 7 / 8
 /**
- * After a collection, the next one waits until the process has grown by this share of its size.
- * While the process is above the safe size, half of that growth is enough, and a collection also
- * runs once AGAIN_MS has passed.
+ * After a garbage collection, the next one isn't due until the process has grown by this fraction
+ * of its size. While the process uses more than `safeBytes`, collections run sooner: after half
+ * that growth, or after AGAIN_MS at the latest.
  */
 const GROWN: number = 1 / 32
 const AGAIN_MS = 10_000
 /**
- * V8 keeps unused heap pages in a pool, and only the slowest kind of collection releases them. We
- * run that collection once those pages take this share of the safe size.
+ * V8 keeps unused heap pages in a pool, and only the slowest kind of garbage collection releases
+ * them. That collection is run when the pooled pages exceed this fraction of `safeBytes`.
  */
 const POOLED: number = 1 / 12
-/** Roughly the share of the limit that V8 would give to young objects if it knew the limit. */
+/**
+ * The share of `safeBytes` that V8's young generation may use. V8 would choose roughly this share
+ * itself if it knew our memory limit.
+ */
 const YOUNG: number = 1 / 64
 
 const group = new ControlGroup()
 
-/** The smallest limit of the control groups, or the memory of the machine. */
+/**
+ * Returns the smallest memory limit of the process's cgroups, or the machine's memory if that is
+ * less.
+ */
 export function maxMemoryBytes(): number {
   return Math.min(group.limitBytes(), totalmem())
 }
 
 export class ProcessMemory implements SystemMemory {
   readonly heapLimitBytes: number = getHeapStatistics().heap_size_limit
-  /** The smallest size of the process since the last full collection. */
+  /** The lowest memory use of the process since the last full garbage collection. */
   #leastBytes = 0
   #collectedAtMs = 0
-  /** The largest heap since V8 has last returned its spare pages. */
+  /**
+   * The largest size of the heap since V8 last returned its unused pages to the operating system.
+   */
   #heapMostBytes = 0
 
   limitBytes(): number {
@@ -46,11 +54,13 @@ export class ProcessMemory implements SystemMemory {
   }
 
   /**
-   * Measures the process, and collects garbage first if it is near the limit. V8 only looks at its
-   * own heap, and doesn't know how little memory is left next to a large tree.
+   * Returns the memory use of the process. If that is near `safeBytes`, garbage is collected first.
+   * V8 can't make that decision itself: it looks only at its own heap, and doesn't know how much
+   * memory a large tree takes.
    */
   usedBytes(safeBytes: number): number {
-    // V8 may have sized its heap without knowing this limit.
+    // V8 sizes its young generation from its heap limit. If that limit is above `safeBytes`, the
+    // young generation could get too large, so limit it ourselves.
     limitYoung(this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY)
     const bytes = anonymousBytes()
     this.#leastBytes = Math.min(this.#leastBytes, bytes)
@@ -60,7 +70,8 @@ export class ProcessMemory implements SystemMemory {
     // Collect a second time. V8 frees dead buffers on another thread, and the second collection
     // waits for that thread, which makes the measurement below accurate.
     collectYoung()
-    // V8 keeps the pages of a heap that has shrunk in a pool, where the tree cannot use them.
+    // When the heap shrinks, V8 keeps the unused pages in a pool, where the tree can't use them.
+    // `collectAll` releases them.
     if (this.#heapMostBytes - heapBytes() > safeBytes * POOLED && anonymousBytes() > safeBytes) {
       collectAll()
       this.#heapMostBytes = 0

@@ -1,4 +1,7 @@
-/** The image runs any command, as the official one does: `docker run IMAGE bash`. */
+/**
+ * Lets the container image run any command, as the official ZooKeeper image does: `docker run IMAGE
+ * bash`.
+ */
 import { accessSync, closeSync, constants, openSync, readSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import { withShellFiles } from '../image/shell-files.ts'
@@ -7,21 +10,25 @@ import { environmentOf, writeImageFiles } from './member-config.ts'
 const NODE_SCRIPT = '#!/usr/bin/env node\n'
 
 /**
- * If the first word names a program, that program replaces this process and keeps its id, so it
- * gets the signals of the container. Otherwise the function returns.
+ * Replaces this process with the program that the first argument names. The program keeps the
+ * process id, so it receives the container's signals. If the argument doesn't name a program, this
+ * function just returns.
  */
 export function runIfProgram([name = '', ...args]: readonly string[]): void {
   const path = programNamed(name)
   if (path === undefined) return
-  // Run our own commands directly with Node.js, because the base image may have no `env`. They
-  // don't need zoo.cfg or myid.
+  // Our own commands start with `#!/usr/bin/env node`, but the base image may lack `env`. So run
+  // them directly with Node.js. They don't need zoo.cfg or myid.
   const isOurs = headOfExecutable(path) === NODE_SCRIPT
   if (isOurs) replaceProcess(process.execPath, ['node', path, ...args])
   prepareFiles()
   replaceProcess(path, [name, ...args])
 }
 
-/** The path of a script or a binary, found as a shell finds it. */
+/**
+ * Returns the path of a script or a binary. Like a shell, it searches PATH unless `name` contains a
+ * slash.
+ */
 export function programNamed(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter)
   const paths = name.includes('/') ? [resolve(name)] : folders.map(each => join(each, name))

@@ -8,14 +8,14 @@ import { readConfigFile } from './member-config.ts'
 
 const PERIOD_MS = 2000
 
-/** The passwords of the JAAS file as it is now. */
+/** Gives access to the passwords that are currently in the JAAS file. */
 export interface PresentLogins {
-  /** Returns a client's password. Undefined if clients don't use passwords. */
+  /** Looks up a client's password. The field is undefined if clients don't use passwords. */
   readonly passwordOf: PasswordOf | undefined
   readonly subtreesOf: SubtreesOf
   readonly ofMembers: () => QuorumSaslConfig | undefined
   readonly revision: () => number | undefined
-  /** Registers a listener that receives the clients' users after each change. */
+  /** Registers a listener that receives the SASL users for clients after each change. */
   readonly onChange: (listener: (users: SaslUsers) => void) => void
 }
 
@@ -67,7 +67,7 @@ export function watchSaslUsers(
   }
 }
 
-/** Puts the passwords in the text of the file into force. Throws ConfigError. */
+/** Parses the JAAS file's text and starts using its passwords. Throws ConfigError. */
 type Reload = (text: string) => void
 
 function watchFile(
@@ -96,7 +96,10 @@ function watchFile(
     }
   }
   let known = read()
-  /** The file may have changed since the configuration was read. */
+  /**
+   * Reload on the first check in any case, because the file may have changed since the
+   * configuration was read.
+   */
   let isFirst = true
   timers.every(PERIOD_MS, () => {
     const text = read()

@@ -1,4 +1,4 @@
-/** Tells the program that has started this member that the start has succeeded. */
+/** Tells systemd or zkServer.sh that the member has started successfully. */
 import { closeSync, writeSync } from 'node:fs'
 import type { Log } from '../../../lib/base/ports.ts'
 

@@ -4,10 +4,16 @@ import { type ReadFile, readSystemFile } from '../../../lib/base/io/control-grou
 import { javaAddress } from '../../auth/ip.ts'
 import type { SocketQueues } from '../../pipeline/memory/system-memory.ts'
 
-/** The peer's address and port, and the bytes to send and to read (proc_net(5)). */
+/**
+ * Matches a socket whose send or receive queue isn't empty. Captures the peer's address and port,
+ * and the number of bytes in each queue (proc_net(5)).
+ */
 const BUSY = /^ *\d+: \S+ (\w+):(\w+) \w+ (?!0{8}:0{8})(\w+):(\w+) /gm
 
-/** The own address and port, the user and the inode of a socket in the state LISTEN (0A). */
+/**
+ * Matches a socket in the state LISTEN (0A). Captures its local address and port, its user id and
+ * its inode.
+ */
 const LISTENING = /^ *\d+: (\w+):(\w+) \S+ 0A \S+ \S+ \S+ +(\d+) +\S+ (\d+)/gm
 const TABLES: readonly string[] = ['/proc/self/net/tcp', '/proc/self/net/tcp6']
 
@@ -30,7 +36,10 @@ export function listeningSockets(): readonly ListeningSocket[] | undefined {
   }))
 }
 
-/** The buffers of each connection, by the `address:port` of the peer. */
+/**
+ * Returns the number of bytes in the kernel's send and receive buffers of each TCP connection. The
+ * key is the peer's `address:port`.
+ */
 export function socketBytesByPeer(
   read: ReadFile = readSystemFile,
 ): ReadonlyMap<string, SocketQueues> {

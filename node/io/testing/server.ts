@@ -33,7 +33,7 @@ export const ONLY_VOTER: Keys = {
   'server.1': `${HOST}:1:2`,
 }
 
-/** `jaas` is the text of the JAAS file. */
+/** Builds a member's configuration from zoo.cfg keys. `jaas` is the text of its JAAS file. */
 export function configOf(keys: Keys, jaas?: string): Config {
   const login: Keys = jaas === undefined ? {} : { 'java.security.auth.login.config': '/jaas' }
   const entries = Object.entries({ ...KEYS, ...keys, ...login })

@@ -54,8 +54,8 @@ const NO_CERTIFICATE = 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE'
 const TLS_ITSELF = 'SSL routines'
 const FORGED = 'its certificate is not signed by the authority of that name'
 /**
- * The reason that is logged for a client that disconnects during the handshake. With TLS 1.3,
- * clients don't say why they do.
+ * The reason that is logged when a client disconnects during the handshake. With TLS 1.3, clients
+ * don't say why they disconnect.
  */
 const LEFT =
   'it disconnected during the handshake, as clients do that do not trust this certificate'
@@ -64,13 +64,13 @@ const DISCONNECTS: ReadonlySet<string | undefined> = new Set(['ECONNRESET', 'EPI
 /** Requirements for client certificates. */
 export interface PeerRules extends Pick<TlsConfig, 'clientAuth' | 'clientHostnameVerification'> {
   /**
-   * The configuration line that demands a certificate. By default, that is `clientAuth` of the
-   * credentials.
+   * The configuration line that requires a client certificate, for use in messages. The default is
+   * the `clientAuth` setting of the credentials.
    */
   readonly neededBy?: string
 }
 
-/** Creates a TLS port. Without `rules`, those of the credentials apply. */
+/** Creates a TLS port. `rules` defaults to the rules in the configuration of `credentials`. */
 export function tlsPort(
   credentials: TlsCredentials,
   log: Log,
@@ -87,12 +87,15 @@ class Acceptor {
   readonly #rules: PeerRules
   readonly #handlers: ConnectionHandlers
   readonly #warnings: WarningLimiter
-  /** This server never listens. It gets sockets from `take`. */
+  /** A TLS server that never listens on a port. It gets its sockets from `take`. */
   readonly #server: Server
-  /** The options in use. */
+  /** The TLS options from which `#context` and `#olderContext` were built. */
   #options: TlsCredentials['options'] | undefined
   #context: SecureContext | undefined
-  /** The context for clients that also support TLS 1.2. */
+  /**
+   * A context that is limited to TLS 1.2, if the options allow both 1.2 and 1.3. Otherwise it is
+   * the same as `#context`. See `#handshake`.
+   */
   #olderContext: SecureContext | undefined
 
   constructor(
@@ -107,13 +110,15 @@ class Acceptor {
     this.#warnings = new WarningLimiter(log, systemClock)
     this.#server = createServer({
       requestCert: rules.clientAuth !== 'none',
-      // With this option, OpenSSL tells a client that sent no certificate that one is required.
+      // With this option, a client that sends no certificate is told by OpenSSL that a certificate
+      // is required.
       rejectUnauthorized: rules.clientAuth === 'need',
       handshakeTimeout: HANDSHAKE_LIMIT_MS,
     })
-    // `keylog` is the first event that gives us the TLS socket during a handshake. We turn off
-    // `rejectUnauthorized` on it, so that #verify decides. Otherwise Node.js would close the socket
-    // without giving a reason if OpenSSL doesn't accept the certificate.
+    // Turn off `rejectUnauthorized` on the TLS socket, so that #verify decides whether to accept
+    // the certificate. Otherwise, if OpenSSL rejected the certificate, Node.js would close the
+    // socket without giving a reason. `keylog` is used because it is the first event of a handshake
+    // that provides the TLS socket.
     this.#server.on('keylog', (_line, socket) => {
       Object.assign(socket, { _rejectUnauthorized: false })
     })
@@ -124,7 +129,7 @@ class Acceptor {
         socket.destroy()
         return
       }
-      // A closed TLS socket has no address any more, but the connection below it does.
+      // A closed TLS socket no longer has an address, but its underlying TCP socket does.
       const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
       this.#refuse(below ?? socket, this.#failureOf(error))
     })
@@ -175,18 +180,19 @@ class Acceptor {
   }
 
   /**
-   * Starts a handshake. It sets the context directly, because `setSecureContext` drops
-   * `allowPartialTrustChain`. Without that option, only clients with certificates from a root could
-   * connect.
+   * Starts a handshake. The secure context is assigned to the server's private field, because
+   * `setSecureContext` drops the option `allowPartialTrustChain`. Without that option, a client
+   * could connect only if its certificate chain led to a trusted root CA.
    */
   #handshake(socket: Socket, hello: Buffer): void {
     const { options, config } = this.#credentials
-    // Check for renewed certificates at each handshake. We don't subscribe to changes, because no
-    // event would tell us when the port has closed.
+    // Check for renewed certificates at each handshake, instead of subscribing to changes. We
+    // couldn't end such a subscription, because no event tells us when the port has closed.
     if (this.#options !== options) this.#use(options)
-    // Use TLS 1.2 if weak certificates are allowed and the client offers it. With TLS 1.3, a Java
-    // client wouldn't send a certificate that is signed with SHA-1. Java sends one only if the
-    // server lists SHA-1 as acceptable, and OpenSSL doesn't list it in TLS 1.3.
+    // Use TLS 1.2 if weak certificates are allowed and the client offers that version. A Java
+    // client sends a certificate that is signed with SHA-1 only if the server lists SHA-1 as
+    // acceptable. With TLS 1.3, OpenSSL doesn't list SHA-1, so the client would send no
+    // certificate.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
     this.#server.emit('connection', socket)

@@ -63,7 +63,7 @@ export function pathLengthOf({ extensions }: CertificateFacts): number | undefin
 /** The first eight key usage bits, or undefined if any use is allowed. */
 export function keyUsesOf({ extensions }: CertificateFacts): number | undefined {
   const value = extensions.get(ExtensionId.keyUsage)?.value
-  // The byte after type and length is the number of unused bits.
+  // Skip three bytes: the type, the length, and the number of unused bits.
   return value && (value[3] ?? 0)
 }
 

@@ -1,8 +1,9 @@
 /**
- * Finds the authority behind a certificate like Java does, by trying every authority with the
- * right name. OpenSSL only tries the first one. If two share a name and the certificate does not
- * identify its issuer's key, that may be the wrong one. OpenSSL also treats a certificate as
- * self-signed if it has the same name as its issuer.
+ * Finds the CA that issued a certificate. Like Java, this module tries every CA that has the
+ * issuer's name. OpenSSL gets two cases wrong:
+ * - It tries only the first CA with that name. If two CAs share the name and the certificate
+ *   doesn't identify its issuer's key, that may be the wrong CA.
+ * - It treats a certificate as self-signed if its subject has the same name as its issuer.
  */
 import type { X509Certificate } from 'node:crypto'
 import { subjectOf } from '../../auth/distinguished-name.ts'
@@ -31,19 +32,24 @@ const LENGTH_MAX = 10
  */
 const SIGNATURES_MAX = 30
 
-/** A valid path, or the problem with the first path found. */
+/**
+ * Either a valid certificate chain, or the reason why the first chain that was tried is invalid.
+ */
 type Verdict = { readonly path: Path } | Rejection
 
 export interface Rejection {
-  /** The problem in words, starting with the subject of a certificate. */
+  /** A description of the problem. It starts with the subject name of the faulty certificate. */
   readonly rejection: string
-  /** True if the certificate would be accepted if weak certificates were allowed. */
+  /**
+   * True if the certificate is rejected only for being weak, and the setting that allows weak
+   * certificates would admit it.
+   */
   readonly isAdmissible: boolean
 }
 
 /**
- * Looks for a valid path. `shown` are the untrusted intermediate certificates that the peer sent,
- * in any order.
+ * Looks for a valid chain from `certificate` to a trusted CA. `shown` holds the untrusted
+ * intermediate certificates that the peer sent, in any order.
  */
 export function judgeCertificate(
   certificate: X509Certificate,
@@ -80,12 +86,15 @@ function* pathsFrom(
   }
 }
 
-/** Checks name and signature, because several authorities may have the same name. */
+/**
+ * Checks whether `by` issued the certificate. The signature is verified as well as the name,
+ * because several CAs may have the same name.
+ */
 export function isIssuedBy(certificate: X509Certificate, by: X509Certificate): boolean {
   try {
     return certificate.checkIssued(by) && certificate.verify(by.publicKey)
   } catch {
-    // OpenSSL does not support this type of key.
+    // The check throws if OpenSSL doesn't support the type of the key.
     return false
   }
 }
@@ -132,7 +141,10 @@ const KEY_USES: Readonly<Record<Side, number>> = {
   server: SIGNS | ENCIPHERS_KEYS | AGREES_ON_KEYS,
 }
 
-/** Extensions that this module or OpenSSL checks. Any other must not be critical. */
+/**
+ * The extensions that are checked by this module or by OpenSSL. A certificate is rejected if it
+ * marks any other extension as critical.
+ */
 const KNOWN: ReadonlySet<string> = new Set(
   Object.values(ExtensionId).filter(id => id !== ExtensionId.nameConstraints),
 )
@@ -149,8 +161,8 @@ function usageError(
     return `is not for TLS ${side}s (key usage)`
   }
   for (const [id, { isCritical }] of facts.extensions) {
-    // Refuse a certificate with name constraints. Only OpenSSL can evaluate them, and it hasn't
-    // accepted this path.
+    // Refuse a certificate with name constraints, because this module can't evaluate them. OpenSSL
+    // can, but this code checks chains that OpenSSL hasn't accepted.
     const isUnread = id === ExtensionId.nameConstraints || (isCritical && !KNOWN.has(id))
     if (isUnread) return `has an extension that is not understood here (${id})`
   }

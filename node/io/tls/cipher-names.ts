@@ -2,8 +2,8 @@
 import { getCiphers } from 'node:tls'
 
 /**
- * OpenSSL's name of a suite, from either name, e.g. TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.
- * Undefined if OpenSSL does not support it.
+ * Returns OpenSSL's name for a cipher suite, or undefined if OpenSSL doesn't support the suite.
+ * `name` may be OpenSSL's name or the standard one, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.
  */
 export function openSslCipher(name: string): string | undefined {
   // Suites of TLS 1.3 have only one name.

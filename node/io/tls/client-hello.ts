@@ -1,7 +1,10 @@
 /** Reads a client's first message (RFC 8446, 4.1.2). */
 
 const [SUPPORTED_VERSIONS, TLS_1_2] = [0x002b, 0x0303]
-/** Size of the headers of record and message, the version and the random bytes. */
+/**
+ * The size of the fixed fields at the start: record header, message header, version and random
+ * bytes.
+ */
 const HEAD_BYTES = 5 + 4 + 2 + 32
 
 /** Whether the client offers TLS 1.2 besides newer versions. False if the message is incomplete. */
@@ -17,7 +20,8 @@ export function alsoOffersTls12(hello: Buffer): boolean {
       at += 4 + hello.readUInt16BE(at + 2)
     }
     if (at >= end) return false
-    // After type and length of the extension, and the length of the list.
+    // The list of versions starts 5 bytes in, after the extension's type and length and the list's
+    // own length.
     const listEnd = at + 5 + hello.readUInt8(at + 4)
     for (at += 5; at < listEnd; at += 2) if (hello.readUInt16BE(at) === TLS_1_2) return true
     return false

@@ -1,6 +1,6 @@
 /**
- * The TLS settings of a member: its certificates, the authorities that it trusts, versions and
- * cipher suites. It loads renewed certificates while it runs.
+ * Holds a member's TLS settings: its certificates, the CAs that it trusts, the protocol versions
+ * and the cipher suites. Renewed certificates are loaded while the member runs.
  */
 import { constants, X509Certificate } from 'node:crypto'
 import { statSync } from 'node:fs'
@@ -21,7 +21,10 @@ import { withStandIns } from './stand-ins.ts'
 import { type Identity, readKeyStore, readTrustStore, StoreError, storeFiles } from './stores.ts'
 import { AS_JAVA, STRONG, weaknessOf } from './weakness.ts'
 
-/** How often files are checked. Kubernetes itself takes a minute to update those of a pod. */
+/**
+ * How often the key store and the trust store are checked for changes. Kubernetes itself takes a
+ * minute to update the files that are mounted in a pod.
+ */
 const CHECK_MS = 5000
 
 /** A certificate that this member may present, ready for use. */
@@ -75,7 +78,7 @@ export class TlsCredentials {
     return this.#best.context
   }
 
-  /** The options of the context. Every change produces a new object. */
+  /** The options from which `context` was created. This is a new object after every change. */
   get options(): SecureContextOptions {
     return this.#best.options
   }
@@ -91,8 +94,8 @@ export class TlsCredentials {
   }
 
   /**
-   * Whether our trust store also accepts the certificate of a client whose handshake was checked
-   * against another trust store.
+   * Checks whether this object's trust store accepts a client's certificate. Use this if the
+   * handshake used a different trust store, as it does on the AdminServer's port.
    */
   vouchFor(socket: Socket | TLSSocket): boolean {
     return 'encrypted' in socket && this.#peers.isVouchedFor(socket)
@@ -128,8 +131,8 @@ export class TlsCredentials {
   }
 
   /**
-   * The first certificate that is valid now, as in Java: a key store may hold old
-   * and renewed ones.
+   * The first certificate that is valid now, or the first certificate if none is valid. A key store
+   * may hold both old and renewed certificates, and Java also prefers a valid one.
    */
   get #best(): Candidate {
     const all = this.#candidates
@@ -137,8 +140,8 @@ export class TlsCredentials {
   }
 
   /**
-   * Warns if our certificate isn't valid now. Peers refuse it only after the handshake, so on our
-   * side the refusal would only look like a lost connection.
+   * Warns if our certificate is expired or not yet valid. Peers refuse such a certificate after the
+   * handshake has finished, so without this warning we would see only a lost connection.
    */
   #warnOfDates(): void {
     const { certificate } = this
@@ -183,13 +186,15 @@ export class TlsCredentials {
     this.#authorities = authorities ?? []
     const { weakness } = this.#best
     if (weakness === undefined || allowWeakCertificates) return
-    // Warn about a weak certificate. There would be no other sign of the problem here, because
-    // OpenSSL presents a certificate even if peers won't accept its signature.
+    // Warn about a weak certificate. This member would otherwise show no sign of the problem,
+    // because OpenSSL presents a certificate even if peers won't accept its signature.
     const keys = `${this.prefix}*`
     this.#log.warn('peers may refuse the certificate of this member', { keys, reason: weakness })
   }
 
-  /** The certificates that OpenSSL accepts. Throws StoreError if there are none. */
+  /**
+   * Returns the certificates that OpenSSL is willing to load. Throws StoreError if there are none.
+   */
   #candidatesOf(
     identities: readonly Identity[],
     options: SecureContextOptions,
@@ -241,14 +246,14 @@ export class TlsCredentials {
       ]
       return paths.map(stateOf).join()
     } catch (error) {
-      // Reading the files will report this error.
+      // Don't throw here. The same error is reported when the files are read.
       return String(error)
     }
   }
 }
 
 function stateOf(path: string): string {
-  // ctime instead of mtime, because a change of owner or mode may make the file readable.
+  // Use ctime instead of mtime, because a change of owner or mode may make the file readable.
   const { ino, size, ctimeMs } = statSync(path)
   return `${ino}:${size}:${ctimeMs}`
 }

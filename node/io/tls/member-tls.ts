@@ -1,5 +1,6 @@
 /**
- * Loads the TLS settings of all ports. Imported only if configured, because it takes long to load.
+ * Loads the TLS settings of all ports. This module is slow to import, so it is imported only if TLS
+ * is configured.
  */
 import type { Socket } from 'node:net'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
@@ -26,7 +27,10 @@ export interface MemberSecurity {
   readonly certificate: AdminView['certificate']
 }
 
-/** Rejects with StoreError, or with OpenSSL's error for a key, if something cannot be used. */
+/**
+ * Loads the keys and certificates for the member's TLS ports. Rejects with StoreError if a store
+ * can't be used, or with OpenSSL's error if a key can't be used.
+ */
 export async function loadMemberTls(
   config: Config,
   timers: Timers,
@@ -38,10 +42,10 @@ export async function loadMemberTls(
   const hasClients = client.secure !== undefined || client.portUnification
   const hasLinks = quorum !== undefined && (quorum.tls.enabled || quorum.tls.portUnification)
   const own = hasClients ? await load(tls.client, 'ssl.') : undefined
-  // The AdminServer has no key store of its own.
+  // The AdminServer has no key store of its own, and uses the one for the links between members.
   const peer = admin.hasTls || hasLinks ? await load(tls.quorum, 'ssl.quorum.') : undefined
-  // The AdminServer doesn't verify the host names of clients. Certificates of users and their tools
-  // name no host, even if those of members do.
+  // The AdminServer doesn't verify the host names of its clients. The certificates of members may
+  // name a host, but the certificates of users and their tools don't.
   const clientAuth = admin.needClientAuth ? 'need' : 'none'
   const neededBy = 'admin.needClientAuth=true'
   const adminRules: PeerRules = { clientAuth, clientHostnameVerification: false, neededBy }
@@ -56,8 +60,9 @@ export async function loadMemberTls(
         ...metrics.config,
         neededBy: 'metricsProvider.ssl.need.client.auth=true',
       }),
-    // The trust store for members decides who may connect to the AdminServer. A certificate's
-    // subject gets permissions only if the trust store for clients accepts it too.
+    // The members' trust store (the keys `ssl.quorum.*`) decides who may connect to the
+    // AdminServer. But a certificate's subject gets permissions only if the clients' trust store
+    // (the keys `ssl.*`) also accepts the certificate.
     adminSubject: socket => (own?.vouchFor(socket) === true ? peerSubject(socket) : undefined),
     certificate: use =>
       firstToEnd(

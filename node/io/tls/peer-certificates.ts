@@ -11,7 +11,10 @@ import {
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { AS_JAVA, weaknessOf } from './weakness.ts'
 
-/** The most certificates that are read from a peer, which is more than any path to a CA has. */
+/**
+ * The maximum number of certificates that are read from a peer. No real certificate chain is this
+ * long.
+ */
 const SHOWN_MAX = 20
 const KNOWN_MAX = 100
 
@@ -39,8 +42,8 @@ export class PeerCertificates {
     const { strength, weakKey, authorities } = this.#trust
     const shown = issuersOf(certificate)
     if (socket.authorized) {
-      // When weak certificates are allowed, OpenSSL accepts any strength, even broken signatures.
-      // In that case, apply Java's limits ourselves.
+      // If the configuration allows weak certificates, OpenSSL checks no strength at all, and even
+      // accepts insecure signature algorithms. So in that case we apply Java's limits ourselves.
       if (strength !== AS_JAVA) return undefined
       const own = [certificate, ...shown].filter(
         each => !authorities.some(ca => isSameCertificate(ca, each)),
@@ -57,8 +60,8 @@ export class PeerCertificates {
   }
 
   /**
-   * Whether these CAs also accept the certificate of a client whose handshake was checked against
-   * another trust store.
+   * Checks whether this object's trust store accepts a client's certificate. Use this method if the
+   * TLS handshake has checked the certificate against a different trust store.
    */
   isVouchedFor(socket: TLSSocket): boolean {
     const certificate = peerCertificateOf(socket)

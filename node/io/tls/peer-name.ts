@@ -9,7 +9,7 @@ import { isIP } from 'node:net'
 interface Peer {
   /** Address of the connection, from the operating system; empty if it has closed. */
   readonly address: string
-  /** The name that was connected to; undefined for an incoming connection. */
+  /** The host name that this member connected to, or undefined for an incoming connection. */
   readonly host: string | undefined
 }
 
@@ -19,8 +19,9 @@ function withoutDot(host: string): string {
 }
 
 /**
- * Returns the server name for the TLS handshake, or '' to send none. Java aborts the handshake if
- * it is not a valid host name, and names like `zoo_1` are common.
+ * Returns the server name to send in the TLS handshake (SNI). Returns '' if `host` isn't a valid
+ * host name, because a Java server would then abort the handshake. Invalid names such as `zoo_1`
+ * are common.
  */
 export function serverNameOf(host: string): string {
   const name = withoutDot(host)
@@ -29,17 +30,19 @@ export function serverNameOf(host: string): string {
 }
 
 /**
- * Compares the certificate with the address and the host. If no host is known, `mayAskDns` allows a
- * lookup of the address's names. If the host is known, only that name counts. We don't look up the
- * address in that case, because an impostor at that address could then pass with a valid
- * certificate for its own name.
+ * Checks whether the certificate contains the peer's address or host name. If the host name is
+ * unknown and `mayAskDns` is true, it is found by a reverse lookup of the address.
+ *
+ * If we connected to a host name, no reverse lookup is made. An impostor at that address could
+ * otherwise pass the check with a valid certificate for its own name.
  */
 export async function isNamedBy(
   certificate: X509Certificate,
   { address, host }: Peer,
   mayAskDns: boolean,
 ): Promise<boolean> {
-  // Certificates contain no zones such as %eth0 in fe80::1%eth0.
+  // Remove an IPv6 zone, such as %eth0 in fe80::1%eth0, because addresses in certificates have
+  // none.
   const ip = address.replace(/^::ffff:/, '').replace(/%.*/, '')
   // `checkIP` throws if the text is not an address.
   if (isIP(ip) === 0) return false
@@ -67,8 +70,9 @@ async function namesOf(ip: string): Promise<ReadonlySet<string>> {
 }
 
 /**
- * Whether a name resolves to the address. A reverse lookup isn't enough, because the owner of an
- * address can give it any name. Only the owner of the name controls which addresses it resolves to.
+ * Checks whether a name resolves to the address. This confirms the result of a reverse lookup,
+ * which can't be trusted by itself: the owner of an address can make a reverse lookup return any
+ * name. Only the owner of the name controls which addresses the name resolves to.
  */
 async function leadsTo(name: string, ip: string): Promise<boolean> {
   const found = await lookup(name, { all: true }).catch(() => [])

@@ -8,14 +8,15 @@ const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const
 type Version = (typeof VERSIONS)[number]
 
 /**
- * None of OpenSSL's security levels matches Java's limits. So we use the lowest one, and
- * weakness.ts refuses what Java would.
+ * None of OpenSSL's security levels matches Java's limits for keys and signatures. So we use the
+ * lowest level, and weakness.ts refuses the certificates that Java would refuse.
  */
 const ANY_STRENGTH = '@SECLEVEL=0'
 
 /**
- * The signature algorithms that we announce: the usual ones, and SHA-1 last. Java presents a
- * certificate only if its algorithm is in this list. By default, OpenSSL omits SHA-1.
+ * The signature algorithms that we announce in a TLS handshake: the usual ones, followed by those
+ * with SHA-1. OpenSSL omits SHA-1 by default. We add it because a Java peer presents its
+ * certificate only if the certificate's algorithm is in this list.
  */
 const SIGNATURES = [
   'ECDSA+SHA256:ECDSA+SHA384:ECDSA+SHA512:ed25519:ed448',
@@ -54,8 +55,8 @@ function versionsOf(
     const key = `${prefix}enabledProtocols`
     throw new StoreError(`${key}=${enabled.join(',')}: expected ${VERSIONS.join(' and ')}`)
   }
-  // Drop the versions that have no suite in the configured list, because OpenSSL would use its
-  // default suites for them.
+  // Drop each TLS version for which no cipher suite is configured. Otherwise OpenSSL would use its
+  // default suites for that version.
   const versions = wanted.filter(
     version => ciphers.length === 0 || ciphers.some(cipher => versionOf(cipher) === version),
   )

@@ -1,4 +1,7 @@
-/** OpenSSL's reason for an error without its source lines, or else the message. */
+/**
+ * Returns OpenSSL's short reason for an error, which omits the locations in OpenSSL's source code.
+ * Falls back to the error's message.
+ */
 export function reasonOf(error: Error & { readonly reason?: string }): string {
   return error.reason ?? error.message
 }

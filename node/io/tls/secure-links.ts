@@ -30,7 +30,8 @@ export function secureLinks(
       isReady = true
       onReady()
     })
-    // An unreachable member is not logged here, because members reconnect all the time.
+    // Log errors only after the socket has connected. Members retry unreachable members all the
+    // time, so failed connection attempts aren't logged here.
     socket.once('connect', () => {
       socket.on('error', (error: NodeJS.ErrnoException) => {
         // If an established connection is reset or times out, that isn't a TLS problem, so don't
@@ -45,8 +46,8 @@ export function secureLinks(
   const port = tlsPort(credentials, log)
   const receiver: LinkSecurity['receiver'] = onReady => {
     const onPlain = (socket: Socket): void => {
-      // Warn, because turning off `portUnification` next would lock out members that still use
-      // plaintext.
+      // Warn about a member that still uses plaintext. The next step of the switch to TLS turns off
+      // `portUnification`, and would lock that member out.
       if (enabled)
         warnings.warn('a member connected without TLS', { address: socket.remoteAddress })
       onReady(socket)

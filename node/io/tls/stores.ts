@@ -12,7 +12,10 @@ import { readText } from '../disk/text-file.ts'
 import { isCurrent, isIssuedBy, isSameCertificate } from './certificate-path.ts'
 import { reasonOf } from './reason.ts'
 
-/** A member's identity: its key, and its certificate followed by those of its authorities. */
+/**
+ * A member's private key and its certificate chain. The chain starts with the member's own
+ * certificate, followed by the CA certificates.
+ */
 export interface Identity {
   readonly key: string
   readonly certificates: readonly string[]
@@ -53,8 +56,9 @@ interface Contents {
 }
 
 /**
- * All identities in the store. It may hold several keys, and several certificates for a key if an
- * old one was kept next to the renewed one. Rejects with StoreError if there is none.
+ * Reads every certificate in the store that has a private key, together with that key. A store may
+ * hold several keys. A key may have several certificates, if an old one was kept next to the
+ * renewed one. Rejects with StoreError if no certificate has a key.
  */
 export async function readKeyStore(store: StoreConfig): Promise<readonly Identity[]> {
   const { keys, certificates } = await readStore(store, 'keyStore')
@@ -66,8 +70,8 @@ export async function readKeyStore(store: StoreConfig): Promise<readonly Identit
 
 /**
  * Reads the trusted certificates. In a PEM file, all certificates are trusted. In other formats,
- * they are those that keytool calls a trustedCertEntry. Certificates that they signed are trusted
- * too. Rejects with StoreError.
+ * the trusted ones are the entries that keytool calls trustedCertEntry. A certificate that was
+ * signed by a trusted one is trusted too. Rejects with StoreError.
  */
 export async function readTrustStore(store: StoreConfig): Promise<readonly string[]> {
   const { trusted } = await readStore(store, 'trustStore')
@@ -162,7 +166,7 @@ async function readPkcs12(bytes: Buffer, password: string): Promise<Contents> {
   const keys: string[] = []
   const certificates: string[] = []
   const marked: string[] = []
-  // The library parses only RSA. Other types are read from the raw bytes.
+  // node-forge parses only RSA keys and certificates. For other key types, use the raw bytes.
   const raw = (bag: Bag): Buffer => Buffer.from(asn1.toDer(bag.asn1).getBytes(), 'latin1')
   for (const bag of store.safeContents.flatMap(({ safeBags }) => safeBags)) {
     const { type, key, cert, attributes } = bag
@@ -187,7 +191,10 @@ function pkcs8Pem(der: Buffer): string {
   })
 }
 
-/** All certificates of the key, each with its chain of issuers. */
+/**
+ * Returns an `Identity` for each certificate that matches the private key. Each includes the
+ * certificate's chain of issuers.
+ */
 function identitiesOf(key: string, pems: readonly string[]): readonly Identity[] {
   const privateKey = createPrivateKey(key)
   const known = [...new Set(pems)].map(pem => new X509Certificate(pem))

@@ -24,7 +24,10 @@ const BROKEN_SIGNATURES: ReadonlyMap<string, string> = new Map([
   ['1.2.840.113549.1.1.4', 'MD5'],
 ])
 const SHA1 = '1.3.14.3.2.26'
-/** SHA-1 with RSA (two identifiers), DSA and ECDSA. */
+/**
+ * The object identifiers of the signature algorithms that use SHA-1: two for RSA, one for DSA and
+ * one for ECDSA.
+ */
 const SHA1_SIGNATURES: ReadonlySet<string> = new Set([
   '1.2.840.113549.1.1.5',
   '1.3.14.3.2.29',
@@ -34,8 +37,8 @@ const SHA1_SIGNATURES: ReadonlySet<string> = new Set([
 const RSASSA_PSS = '1.2.840.113549.1.1.10'
 
 /**
- * Describes the first weakness of these certificates, or returns undefined if there is none. The
- * signature of a certificate that is itself `trusted` does not matter.
+ * Describes the first weakness found in these certificates, or returns undefined if there is none.
+ * For the certificate `trusted`, only the key is checked, because its signature doesn't matter.
  */
 export function weaknessOf(
   certificates: readonly X509Certificate[],
@@ -58,7 +61,7 @@ function weakKey({ publicKey }: X509Certificate, { rsaBits }: Strength): string 
     const name = type.startsWith('rsa') ? 'an RSA' : 'a DSA'
     return `${name} key of ${modulusLength} bits, ${rsaBits} are needed`
   }
-  // The names of curves contain their size.
+  // A curve's name contains its size in bits, as in `prime256v1`.
   const curveBits = Number(/\d{3}/.exec(namedCurve ?? '')?.[0] ?? CURVE_BITS)
   if (curveBits >= CURVE_BITS) return undefined
   return `a key on the curve ${namedCurve}, ${CURVE_BITS} bits are needed`

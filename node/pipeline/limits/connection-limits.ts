@@ -6,7 +6,10 @@ import type { Config } from '../../config/config.ts'
 import type { Connection, Listener } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 
-/** The memory of a TLS handshake. All handshakes together may use half of the clients' memory. */
+/**
+ * The estimated memory use of one TLS handshake. All handshakes together may use half of the memory
+ * that is allowed for clients.
+ */
 const HANDSHAKE_BYTES: number = 64 << 10
 
 type Limits = Pick<

@@ -5,8 +5,9 @@ import type { Config } from '../../config/config.ts'
 export type WantedSession = 'global' | 'local' | 'renewed'
 
 /**
- * A token bucket for ConnectRequests, refilled with time. While it is empty, the probability of an
- * early refusal rises, as in the BLUE algorithm for queues.
+ * A token bucket that limits the rate of ConnectRequests. It is refilled over time. Connections can
+ * also be refused at random, and the probability of that rises while the bucket is empty. This
+ * follows the BLUE algorithm for queue management.
  */
 export class ConnectionThrottle {
   readonly #options: Config['throttle']['connections']

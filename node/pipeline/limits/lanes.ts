@@ -1,7 +1,8 @@
 /**
- * Limits the memory of the writes in flight. Before a write is parsed, its memory is estimated (its
- * weight). Writes are counted in lanes, and a write waits if its lane is full. Heavy writes have a
- * lane of their own, so that lighter ones never wait for them.
+ * Limits the memory of the writes in flight. Before a write is parsed, its memory is estimated, and
+ * the estimate is called its weight. Light and heavy writes are counted against separate limits,
+ * called lanes. A write waits only if its own lane is full, so light writes never wait for heavy
+ * ones.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
@@ -9,24 +10,25 @@ import { intAt } from '../../../lib/wire/reader.ts'
 import type { TxnBody } from '../../../lib/wire/records/txn.ts'
 
 /**
- * Writes whose estimated memory (their weight) is at most this are not counted in any lane.
- * `globalOutstandingLimit` already limits their total memory well enough.
+ * A write doesn't count towards the memory limits of `Lanes` if its estimated memory is at most
+ * this many bytes. `globalOutstandingLimit` already limits the total memory of such small writes
+ * well enough.
  */
 export const UNWEIGHED_BYTES: number = 2 << 10
 const HEAVY_BYTES: number = 128 << 10
 /**
- * The memory per byte of a parsed request, because each part of a multi and each ACL entry becomes
- * several objects.
+ * The memory that each byte of a request needs after parsing. Each operation of a multi and each
+ * ACL entry becomes several objects.
  */
 const PARSED_PER_BYTE = 16
 const TXN_BYTES = 256
-/** A record up to this size is too short for its ACL to affect its weight. */
+/** In a request up to this size, the ACL is too small to matter for the memory estimate. */
 const SHORT_RECORD_BYTES = 256
 
 /**
- * Estimates the memory that a write needs in flight. Its record is bytes[start, end). The client's
- * ids count too, because they are forwarded with the write, and are copied into an ACL that
- * contains `auth`.
+ * Estimates the memory that a write needs while it is in flight. The request is in bytes[start,
+ * end). `idBytes` is the size of the client's authenticated ids. They count because they are
+ * forwarded with the write, and are copied into any ACL that uses the scheme `auth`.
  */
 export function writeWeight(
   type: number,
@@ -43,16 +45,16 @@ export function writeWeight(
   return sizeBytes + (end - aclAt) * PARSED_PER_BYTE
 }
 
-/** The weight of a transaction whose log entry has this size. */
+/** Estimates the memory that a transaction needs. `sizeBytes` is the size of its log entry. */
 export function txnWeight(body: TxnBody, sizeBytes: number): number {
   const hasParts = body.type === OpCode.multi || ('acl' in body && body.acl.length > 1)
   return TXN_BYTES + sizeBytes * (hasParts ? PARSED_PER_BYTE : 1)
 }
 
 /**
- * Whether a multi would need megabytes once it is parsed. The member checks its memory use before
- * it parses such a multi. After parsing, the multi's operations are in use, so a garbage collection
- * could not free them.
+ * Checks whether a multi would need megabytes of memory after parsing. Before the member parses
+ * such a multi, it checks its memory use, which may trigger a garbage collection. A collection
+ * after parsing would free less, because the parsed operations are then in use.
  */
 export function isHugeMulti(type: number, sizeBytes: number): boolean {
   return type === OpCode.multi && sizeBytes > HEAVY_BYTES

@@ -19,37 +19,41 @@ import { WritePace } from './write-pace.ts'
 
 /** A request that the throttle has put on hold. A connection has at most one. */
 export type ThrottledRequest =
-  /** A request, with its whole frame and its `writeWeight`, or 0 for a read. */
+  /**
+   * A request, with the bytes of its whole frame. `weight` is the estimated memory use of a write
+   * (`writeWeight`), or 0 for a read.
+   */
   | { readonly bytes: Uint8Array; readonly weight: number; readonly receivedAtMs: number }
   /** A request for a new session, whose timeout is already negotiated. */
   | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
 /**
- * Long writes wait while a learner has this many bytes in flight to its leader. The learner's
- * acknowledgements queue behind those writes on the same link, and a leader drops a learner that
- * acknowledges nothing for too long.
+ * Writes above `LONG_WRITE_BYTES` wait while a learner has this many bytes in flight to its leader.
+ * The learner's acknowledgements queue behind those writes on the same link, and a leader drops a
+ * learner that has sent no acknowledgement for too long.
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
 /**
- * How long a forwarded write of a closed connection stays counted. Without this limit, a write that
- * a former leader has lost would stay counted forever, because it is never committed.
+ * How long a write that was forwarded to the leader keeps counting towards the memory limit after
+ * its connection has closed. It normally stops counting when it is committed. But a write can be
+ * lost in a leader change, and would then count forever.
  */
 const ORPHAN_MAX_MS = 5000
 
-/** Bytes that may pile up on a connection whose frames are not being taken. */
+/** The most input that may pile up on a connection while its session is still being created. */
 export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 
 /**
- * The limit for the total weight of one connection's requests in flight. Without it, one connection
- * could delay other clients for long, because their writes have to wait for all of these requests.
- * The weight of a write is its `writeWeight`. A long read that waits behind a write counts too,
- * because it is answered together with that write.
+ * The limit for the total weight of one connection's requests in flight. The weight of a write is
+ * its estimated memory use (`writeWeight`). Without this limit, one connection could queue so much
+ * work that the writes of other clients would wait for a long time. An expensive read that is
+ * queued behind a write has a weight too, because it runs as soon as that write is answered.
  */
 export const WEIGHT_MAX: number = 8 << 20
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
 
-/** After its leader has refused a write, a learner forwards no writes for this long. */
+/** When the leader has refused a write, a learner stops forwarding writes for this long. */
 const ASKED_AGAIN_MS = 1000
 
 /**
@@ -65,8 +69,8 @@ export class Limits {
   /** The number of requests that were accepted and haven't been answered yet. */
   outstanding = 0
   /**
-   * The write that most recently stopped counting as outstanding, which is the one whose reply is
-   * being written.
+   * The write that was answered most recently. While a write's reply is being produced, this is
+   * that write.
    */
   lastWrite: WriteRequest | ForwardedWrite | undefined = undefined
   /** On a learner, the bytes of the writes that the leader hasn't answered yet. */
@@ -74,8 +78,8 @@ export class Limits {
   /** Bytes of the large requests in flight (largeRequestThreshold). */
   #largeBytes = 0
   /**
-   * The number of outstanding requests above which connections must wait. It depends on the
-   * configuration in force.
+   * Connections must wait when more than this many requests are outstanding. The limit depends on
+   * the ensemble's current configuration.
    */
   outstandingLimit: number
   /** The requests that the throttle has put on hold, oldest first. */
@@ -83,8 +87,8 @@ export class Limits {
   /** The connections from which no more requests are accepted for now. */
   readonly heldBack: Set<Connection> = new Set()
   /**
-   * Whether a throttled request may fit now. `release` looks at those requests only while this is
-   * set.
+   * True if there may now be room for a request in `throttled`. `release` checks those requests
+   * only while this is true.
    */
   mayTakeThrottled = false
   /**
@@ -96,15 +100,15 @@ export class Limits {
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
   readonly #onFreed: () => void
-  /** While this many requests are in progress, further ones wait in the order of their arrival. */
+  /** While this many requests are in progress, further requests wait in order of arrival. */
   readonly #throttleMax: number
   /** A request above this size counts as large (largeRequestThreshold). */
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
   readonly #memory: MemoryBudget
   /**
-   * The weights of forwarded writes whose connection has ended. These writes still count towards
-   * the memory limit of their lane until they are committed.
+   * The estimated memory of each forwarded write whose connection has ended. These writes still
+   * count towards the memory limit in `lanes` until they are committed.
    */
   readonly #orphans = new Map<string, number>()
   /** Sizes of the large requests in flight. */
@@ -166,8 +170,8 @@ export class Limits {
   }
 
   /**
-   * Handles a request whose connection has ended. A forwarded write still counts, because the
-   * leader still holds it.
+   * Handles a request whose connection has ended. A forwarded write keeps counting towards the
+   * memory limit, because the leader still holds it.
    */
   abandoned({ sessionId }: Connection, request: Waiting): void {
     if (request.waits === 'forwarded' && request.heavy !== undefined) {
@@ -194,8 +198,9 @@ export class Limits {
   }
 
   /**
-   * Counts a request in flight towards `WEIGHT_MAX` and its lane, until it is answered. `bytes` is
-   * the weight of a write, or the size of another request.
+   * Adds a request to its connection's weight, which `WEIGHT_MAX` limits, until the request is
+   * answered. A write also counts towards the member's memory limit for writes in flight (`lanes`).
+   * `bytes` is the estimated memory use of a write, or the size of any other request.
    */
   weigh(connection: Connection, request: Waiting, operation: Operation, bytes: number): void {
     const isLongRead = operation.mayTakeLong && operation.route !== 'write'
@@ -207,12 +212,15 @@ export class Limits {
     if (isInLane) this.lanes.enter(weight)
   }
 
-  /** Whether a request of this weight has to wait before it is accepted. */
+  /** Checks whether a request with this estimated memory has to wait before it is accepted. */
   mustWait(weight: number): boolean {
     return this.isLaneFull(weight) || this.mustQueue()
   }
 
-  /** Whether a write of this weight has to wait until earlier ones are answered. */
+  /**
+   * Checks whether a write with this estimated memory has to wait until earlier writes are
+   * answered.
+   */
   isLaneFull(weight: number): boolean {
     if (weight <= UNWEIGHED_BYTES) return false
     if (this.lanes.isFull(weight, this.#memory.shares.laneBytes)) return true
@@ -224,7 +232,7 @@ export class Limits {
     return request !== undefined && 'bytes' in request ? request.bytes.length : 0
   }
 
-  /** Whether a request must queue because request_throttle_max_requests are already in process. */
+  /** Checks whether a request must queue because of the limit `request_throttle_max_requests`. */
   mustQueue(): boolean {
     return this.isFull || (this.throttled.size > 0 && this.#throttleMax < Number.POSITIVE_INFINITY)
   }
@@ -242,7 +250,7 @@ export class Limits {
     this.hold(connection)
   }
 
-  /** Ends the wait of the connection's request, which is returned. */
+  /** Removes the connection's request from `throttled`, and returns that request. */
   unthrottle(connection: Connection): ThrottledRequest | undefined {
     const request = this.throttled.get(connection)
     if (request === undefined) return undefined
@@ -252,16 +260,18 @@ export class Limits {
   }
 
   /**
-   * Whether a write is accepted now. Refused writes get the error code of a member without a
-   * quorum, which every client knows. Sessions can still be closed.
+   * Checks whether a write is accepted now. A request that closes a session is always accepted.
+   * Callers answer refused writes with `notReadOnly`, because every client knows that error from
+   * read-only mode.
    */
   takesWrite(type: number, nowMs: number): boolean {
     return nowMs >= this.writesRefusedUntilMs || type === OpCode.closeSession
   }
 
   /**
-   * Records that the leader has refused a write. Each refusal costs the leader a transaction, so
-   * this member refuses further writes itself for a while.
+   * Records that the leader has refused a forwarded write. The leader has to create an error
+   * transaction for each write that it refuses. To save that work, this member refuses further
+   * writes itself for a while.
    */
   refusedByLeader(nowMs: number): void {
     this.writesRefusedUntilMs = nowMs + ASKED_AGAIN_MS
@@ -290,7 +300,10 @@ export class Limits {
 
   // ---------------------------------------------------------------------- connections held back
 
-  /** Whether to take the next frame of this connection at once. If not, it is held back. */
+  /**
+   * Checks whether the next frame of this connection may be processed now. If a limit forbids that,
+   * the connection is paused.
+   */
   mayRead(connection: Connection): boolean {
     if (!connection.isOpen) return false
     if (this.mustHold(connection)) this.hold(connection)
@@ -300,29 +313,36 @@ export class Limits {
   }
 
   /**
-   * Whether to stop accepting requests from this connection for now. The caller needn't poll. Each
-   * reason can only end with output for the connection, a drained socket, a memory review or
-   * `unthrottle`, and this is checked again after each of those.
+   * Checks whether to stop accepting requests from this connection for now. The caller doesn't need
+   * to poll, because this method is called again after each event that can end the pause. These
+   * events are: output is written for the connection, its socket drains, the memory use is checked,
+   * or `unthrottle` is called.
    */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    // Pause a connection for exceeding `WEIGHT_MAX` only while its oldest request is waiting for
-    // the member. Any other request is answered only after the connection resumes, so pausing the
-    // connection would block it forever.
+    // Pause a connection for exceeding `WEIGHT_MAX` only if its oldest request is a write or sync
+    // in progress. Those requests complete even while the connection is paused. Any other request
+    // is answered only after the connection resumes, so the pause would never end.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
-    // globalOutstandingLimit: only connections that already have a request in flight wait.
+    // Above globalOutstandingLimit, pause a connection only if its oldest request is a write or
+    // sync in progress.
     if (this.outstanding > this.outstandingLimit && waitsForMember(waiting.peek())) return true
     return phase === Phase.attaching || isUnread(connection)
   }
 
   /**
-   * Whether the connection's next request is a large read that must wait, because there is not
-   * enough memory for its reply. Such a read can't wait long: a client gives up after two thirds of
-   * its timeout, and may have been idle for one third. So a read becomes overdue within a quarter
-   * of the timeout. The deadlines are aligned to the clock, so that waiting reads are served
-   * together, and share one version of a znode that changes often.
+   * Checks whether the connection's next request is a large read that must wait until there is
+   * enough memory for its reply.
+   *
+   * The read must not wait long. A client gives up after two thirds of its session timeout without
+   * an answer, and one third may have passed before it sent the read. So each read gets a deadline
+   * at most a quarter of the timeout away.
+   *
+   * The deadlines are rounded to multiples of that quarter, so that many waiting reads are served
+   * at the same moment. If a znode changes frequently, their replies can then share one copy of its
+   * data.
    */
   waitsForRoom({ session, waiting }: Connection): boolean {
     if (!this.#memory.isShortOfRoom) return false

@@ -1,8 +1,8 @@
 import type { Connection } from '../connection.ts'
 
 /**
- * The size of the allowed burst, expressed as a time. A connection may send all the requests that
- * its rate allows in this period at once.
+ * The size of the allowed burst, expressed as a time. A connection may send this many milliseconds'
+ * worth of requests at once.
  */
 export const BURST_MS = 1000
 
@@ -11,19 +11,22 @@ export const BURST_MS = 1000
  * for example, each request costs 10 ms.
  */
 export class RateLimiter {
-  /** For each connection, the monotonic time up to which its requests have used up the rate. */
+  /**
+   * For each connection, the monotonic time at which the requests that it has sent so far are paid
+   * for. Each request moves this time forward by its cost.
+   */
   readonly #dueMs = new WeakMap<Connection, number>()
 
   /**
    * Returns how long the connection has to wait after a request that costs `costMs`. The result is
-   * 0 or less if it is within its rate.
+   * 0 or less if the connection is within its rate limit.
    */
   waitMs(connection: Connection, costMs: number, nowMs: number): number {
     const dueMs = this.#dueMs.get(connection) ?? Number.NEGATIVE_INFINITY
     return Math.max(dueMs - nowMs, -BURST_MS) + costMs
   }
 
-  /** Counts the request for which `waitMs` was computed. */
+  /** Charges a request to the connection. `waitMs` is the result of `waitMs()` for that request. */
   take(connection: Connection, waitMs: number, nowMs: number): void {
     this.#dueMs.set(connection, nowMs + waitMs)
   }

@@ -1,15 +1,16 @@
 /**
- * Requests that the member takes from a socket although it doesn't execute them yet. A client with
- * one thread, such as kazoo, can't read its replies while it is in the middle of sending a request.
- * If the member stopped reading because of those replies, each side would wait for the other.
+ * Buffers requests that the member has read from a socket but can't execute yet. A single-threaded
+ * client, such as kazoo, can't read its replies while it is in the middle of sending a request. If
+ * the member stopped reading until the client had read those replies, each side would wait for the
+ * other.
  */
 import { Writer } from '../../../lib/wire/writer.ts'
 import { ByteStream } from '../../tree/streams.ts'
 
 /**
- * The limit for the bytes that are read ahead from one client. The count starts again whenever the
- * client reads some of its output. Reading ahead is meant to let a client finish sending one
- * request, and a client that sends this much without reading any replies is doing more than that.
+ * The most bytes that the member reads ahead from one client. The count restarts whenever the
+ * client reads some of its replies. This much is enough, because reading ahead only has to let the
+ * client finish sending a single request.
  */
 export const READ_AHEAD_MAX_BYTES: number = 64 << 20
 /** The size of a chunk, which is as much as one read from a socket returns. */
@@ -18,8 +19,8 @@ const CHUNK_BYTES: number = 64 << 10
 export class ReadAhead {
   readonly #stream = new ByteStream()
   /**
-   * `#takenBytes` is how much output the client had read at the last `add`. `#addedBytes` is how
-   * much it has sent since it last read any.
+   * `#takenBytes` is how much output the client had read in total when `add` was last called.
+   * `#addedBytes` is how many bytes the client has sent since it last read any output.
    */
   #takenBytes = 0
   #addedBytes = 0
@@ -30,17 +31,18 @@ export class ReadAhead {
   }
 
   /**
-   * Whether the member may keep receiving. Working off the backlog may take longer than the session
-   * timeout, and a client that can't finish sending its request meanwhile gives up. So the member
-   * keeps receiving, at half the rate at which it works off the backlog.
+   * Whether the member may read more from the socket, because it has processed enough of the
+   * buffered requests. It may read one byte for every two that it processes. It can't wait until
+   * the buffer is empty, because that may take longer than the session timeout. A client gives up
+   * if it can't finish sending a request in that time.
    */
   get hasCredit(): boolean {
     return this.#creditBytes > 0
   }
 
   /**
-   * Whether the limit is reached. `takenBytes` is the total output that has left the client's
-   * socket.
+   * Checks whether `READ_AHEAD_MAX_BYTES` has been reached. `takenBytes` is the total output that
+   * has left the member's socket for this client so far.
    */
   isFull(takenBytes: number): boolean {
     return takenBytes === this.#takenBytes && this.#addedBytes >= READ_AHEAD_MAX_BYTES

@@ -1,6 +1,6 @@
 /**
- * Continues the work of connections that had to wait: for their turn in the `FairQueue`, or for
- * `Limits`.
+ * Resumes connections that had to wait, either in the `FairQueue` while other connections were
+ * served, or because one of the `Limits` was reached.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
@@ -23,17 +23,21 @@ export function serve(pipeline: Pipeline, connection: Connection): void {
   if (!connection.isOpen) return
   if (output.isPostponed) output.endPostponement()
   output.sendQueued()
-  // While the member has no role, it accepts no requests. The connection is woken again when the
-  // member has a role.
+  // While the member has no role in the ensemble, such as during an election, it accepts no
+  // requests. The connection is woken again when the member has a role.
   if (!connection.isPausedFor(Pause.noRole) && endHold(pipeline, connection)) {
-    // Requests that waited for a slow reader come first, and may hold the connection back again.
+    // First answer the requests that were waiting for the client to read its replies. Answering
+    // them may pause the connection again.
     serveWaiting(pipeline, connection, true)
     connection.takeFrames()
   }
   connection.adjustReading()
 }
 
-/** Releases a connection from back-pressure if possible, and returns whether it is now free. */
+/**
+ * Ends the connection's pause for back-pressure if the limits allow it. Returns false if that pause
+ * has to continue.
+ */
 function endHold({ limits }: Pipeline, connection: Connection): boolean {
   if (!connection.isPausedFor(Pause.backPressure)) return true
   if (limits.throttled.has(connection)) limits.mayTakeThrottled = true
@@ -44,8 +48,9 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
 }
 
 /**
- * Called at the end of a `Pipeline.turn`. Wakes those of `connections` that no longer need to be
- * held back.
+ * Resumes work that back-pressure has held up. It executes throttled requests if the limits allow
+ * it, and wakes each of the `connections` that no longer needs to be paused. Called at the end of a
+ * `Pipeline.turn`.
  */
 export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
@@ -59,8 +64,8 @@ function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
 }
 
 /**
- * Executes the throttled requests in order. If the `FairQueue` has no time left, the next request
- * waits until its connection gets a turn in that queue.
+ * Executes the throttled requests in order. It stops early if other connections must be served
+ * first. The next request then waits until the `FairQueue` gets to its connection.
  */
 function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline

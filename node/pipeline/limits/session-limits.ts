@@ -46,14 +46,16 @@ export class SessionLimits {
   readonly #onClosed: () => void
   readonly #rate = new RateLimiter()
   /**
-   * The number of ephemeral znodes of the session whose transaction is being prepared, including
-   * those of that transaction.
+   * Counts the ephemeral znodes that a session is about to gain. It is used while one of the
+   * session's transactions is being prepared. `count` is the number that this transaction creates.
+   * `before` is the number from earlier transactions that are still pending.
    */
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
   /**
-   * `onClosed` is called when a connection was closed outside any `Pipeline.turn`, which may let
-   * others continue.
+   * `onClosed` is called after one of this class's timers has closed a connection. Closing it may
+   * let other, waiting connections continue. The callback is needed because a timer runs outside
+   * the pipeline's normal handling of I/O events (`Pipeline.turn`).
    */
   constructor(
     keys: Config['limits']['perSession'],
@@ -77,9 +79,10 @@ export class SessionLimits {
   }
 
   /**
-   * Returns `ok` if the connection may set this watch, and otherwise the error for its client. A
-   * watch that the client restores after a reconnect may exceed `session.maxWatches`. We allow that
-   * because clients ignore errors of setWatches, and would wait for events that never come.
+   * Returns `ok` if the connection may set this watch, and otherwise the error to send to the
+   * client. `session.maxWatches` doesn't apply to watches that a client restores with setWatches
+   * after a reconnect. Clients ignore errors from setWatches, so if we refused those watches, the
+   * clients would wait for events that never come.
    */
   watchRefusal(
     connection: Connection,
@@ -119,9 +122,9 @@ export class SessionLimits {
     const owned = this.#owned
     const applied = tree.ephemerals.countOf(session)
     if (owned.zxid !== changes.zxid) {
-      // Start with an upper bound for the session's pending ephemeral znodes. The exact number
-      // costs two lookups for each pending change, so it is computed only if the upper bound
-      // reaches the limit.
+      // We need to know how many ephemeral znodes the session will gain from pending transactions.
+      // An exact count costs two lookups for each pending change. So start with the number of all
+      // pending changes as an upper bound, and count exactly only if that bound reaches the limit.
       Object.assign(owned, { zxid: changes.zxid, count: 0, before: changes.size, isExact: false })
     }
     if (!owned.isExact && applied + owned.before + owned.count >= maxEphemerals) {
@@ -137,9 +140,9 @@ export class SessionLimits {
   }
 
   /**
-   * Counts a request towards the rate of its session. Returns `ok`, or the error for its client.
-   * Without `session.refuseAboveRate`, a request above the rate is accepted, and the connection
-   * pauses after it.
+   * Counts a request towards its session's rate limit. Returns `ok`, or the error to send to the
+   * client. If `session.refuseAboveRate` is off, a request that exceeds the limit is accepted, and
+   * the connection is then paused.
    */
   rateRefusal(connection: Connection, type: number, nowMs: number): ErrorCode {
     if (FREE.has(type)) return ErrorCode.ok
@@ -160,9 +163,12 @@ export class SessionLimits {
   }
 
   /**
-   * Converts an error to one that the client knows. QuotaExceeded and ThrottledOp came with Apache
-   * 3.7. A client that doesn't send the read-only byte of 3.4 is too old to know them. That matters
-   * because node-zookeeper-client exits its process on an unknown code.
+   * Returns BadArguments in place of an error code that the client may not know. An unknown code
+   * can be fatal: node-zookeeper-client, for example, exits its process.
+   *
+   * The codes in question are QuotaExceeded and ThrottledOp, which Apache added in 3.7. We assume
+   * that a client doesn't know them if its connect request lacks the read-only byte, which Apache
+   * added in 3.4.
    */
   knownTo(connection: Connection, err: ErrorCode): ErrorCode {
     const { maxWatches, maxEphemerals } = this.#keys
@@ -180,8 +186,8 @@ export class SessionLimits {
     // The client caused this wait by exceeding its rate, so it does not count as latency of the
     // member.
     connection.cameAtMs = nowMs
-    // Disconnect a client that has been silent for a whole timeout. Otherwise its waiting requests
-    // would keep the session of a dead client alive.
+    // Disconnect a client if nothing has been received from it for a whole session timeout. The
+    // client may be dead. Executing its queued requests would then keep its session alive.
     if (nowMs - connection.heardAtMs > (connection.session?.timeoutMs ?? 0) + BURST_MS) {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
       this.#onClosed()
@@ -196,8 +202,8 @@ export class SessionLimits {
 }
 
 /**
- * Counts a connection's watches as `watch_count` does, in which a persistent watch that isn't
- * recursive counts twice.
+ * Returns the number of a connection's watches. As in the metric `watch_count`, a non-recursive
+ * persistent watch counts twice.
  */
 export function watchCount({ data, child }: Watches, connection: Connection): number {
   return data.countOf(connection) + child.countOf(connection)

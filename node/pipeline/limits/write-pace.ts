@@ -1,14 +1,17 @@
 /**
- * Slows heavy writers down while a voter catches up. The leader has to keep their writes in memory
- * until that voter has received its snapshot. At full speed, that backlog would overflow, and every
- * attempt to synchronise would fail.
+ * Slows down clients that write a lot while a voter catches up. The leader has to keep all new
+ * writes in memory until that voter has received its snapshot. If clients wrote at full speed, that
+ * backlog would overflow, and every attempt to synchronise the voter would fail.
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
 import { Pause } from '../pause.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
-/** The initial rate is chosen so that one connection would take this long to fill the backlog. */
+/**
+ * Determines the first rate limit. At that rate, one connection needs this many seconds to fill the
+ * leader's backlog for the voter that is catching up.
+ */
 const FILL_SECONDS = 20
 /** The lowest rate. The writes for locks and service registrations stay far below this rate. */
 const LEAST_BYTES_PER_SECOND: number = 32 << 10
@@ -59,8 +62,8 @@ export class WritePace {
   }
 
   /**
-   * Counts a write, which is always accepted. If the connection is above the rate, its next request
-   * waits.
+   * Counts a write against the connection's rate limit. The write itself is always accepted. If the
+   * connection exceeds the limit, its next request has to wait.
    */
   charge(connection: Connection, sizeBytes: number, nowMs: number): void {
     const { bytesPerSecond } = this

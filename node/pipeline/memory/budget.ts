@@ -1,11 +1,12 @@
 /**
- * One budget for all the memory that clients can make a member use (docs/reference/limits.md). The
- * tree has a fixed part of it. Clients get the rest, plus whatever the tree doesn't use of its
- * part.
+ * One budget for all the memory that clients can make a member use (docs/reference/limits.md). A
+ * fixed part of the budget is set aside for the tree. Clients get the rest, plus whatever the tree
+ * leaves unused.
  *
- * Exact sums would slow every request down. So requests and replies are only subtracted from a
- * credit, which is no larger than the free memory. When the credit is used up, a review measures
- * all connections (the holders), lets `policy.ts` decide, and carries the decision out.
+ * Tracking the exact memory use would slow every request down. Instead, the size of each request
+ * and reply is subtracted from a counter (`#creditBytes`), which starts at no more than the free
+ * memory. When the counter drops below zero, `review` measures all connections, asks `policy.ts`
+ * what to do, and carries out the decision. In this file, a connection is called a `Holder`.
  */
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
@@ -19,12 +20,18 @@ import { SessionCount } from './session-count.ts'
 import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
 
-/** The default of `client.unreadMaxBytes`, as a share of the limit. */
+/** The default of `client.unreadMaxBytes`, as a fraction of the member's memory limit. */
 const UNREAD_PART: number = 1 / 8
-/** Shared replies may use this share of the memory that clients leave free, up to a fixed size. */
+/**
+ * The tree's reply cache may use this fraction of the memory that clients leave free, but no more
+ * than `SHARED_MAX_BYTES`.
+ */
 const SHARED_PART: number = 1 / 8
 const SHARED_MAX_BYTES: number = 256 << 20
-/** The lower bound for `replyMaxBytes`. It is enough for one value of the largest usual size. */
+/**
+ * The lower bound for `replyMaxBytes`. It is enough for a znode with 1 MiB of data, the usual
+ * maximum.
+ */
 const REPLY_LEAST_BYTES: number = 3 << 19
 /**
  * How soon the budget is reviewed again while reads wait, because there may be no traffic to
@@ -56,17 +63,20 @@ export class MemoryBudget {
   readonly #owner: Owner
   readonly #ports: Ports
   #shares: MemoryShares
-  /** The holdings of all clients, in the order of their arrival. */
+  /** The memory use of each connection, in the order in which the connections were added. */
   readonly #holdings = new Map<Holder, Holding>()
   #dropped: { readonly holder: Holder; readonly reason: string }[] = []
   /**
-   * The memory of the unsent output of clients that were just disconnected. Their sockets release
-   * this memory only at the end of the current round of the event loop.
+   * The size of the unsent output of clients that were just disconnected. Their sockets release
+   * this memory only at the end of the current iteration of the event loop.
    */
   #pinnedBytes = 0
   #creditBytes = 0
   #decision: MemoryDecision<Holding>
-  /** By how much the process is larger than `safeBytes`. */
+  /**
+   * How many bytes the process and its socket buffers use beyond `safeBytes`. It is negative if
+   * they use less.
+   */
   #excessBytes = 0
   readonly #kernelChecks = new KernelChecks()
   #willRetry = false
@@ -86,7 +96,7 @@ export class MemoryBudget {
     return this.#shares
   }
 
-  /** The memory that clients hold, in addition to the tree. */
+  /** The memory that is in use for clients. The tree isn't included. */
   get clientsBytes(): number {
     return this.#decision.usedBytes
   }
@@ -95,15 +105,18 @@ export class MemoryBudget {
     return this.#decision.maxBytes
   }
 
-  /** The memory that the tree leaves in the budget, before any client's use is subtracted. */
+  /**
+   * The total memory available to clients. It is their own part of the budget, plus the memory that
+   * is set aside for the tree but isn't in use.
+   */
   get besideTreeBytes(): number {
     const { clientBytes, dataBytes } = this.#shares
     return clientBytes + Math.max(0, dataBytes - this.#owner.database.tree.footprintBytes)
   }
 
   /**
-   * Once all watches together use this much memory, the clients with the most watches get no
-   * further ones.
+   * The memory limit for all watches together. When it is reached, the clients with the most
+   * watches can't set any new ones.
    */
   get watchesMaxBytes(): number {
     return this.#decision.admission.watchesMaxBytes
@@ -119,8 +132,8 @@ export class MemoryBudget {
   }
 
   /**
-   * The backlog limit for one learner. A leader drops learners that are far behind rather than run
-   * out of memory.
+   * The limit for data that is queued for one learner. A leader disconnects a learner that exceeds
+   * this limit, so that the leader doesn't run out of memory.
    */
   get backlogMaxBytes(): number {
     return this.#shares.backlogBytes / (this.#decision.isCritical ? 4 : 1)
@@ -129,13 +142,14 @@ export class MemoryBudget {
   /** The memory limit for transactions that wait for the next write to the log. */
   get unwrittenMaxBytes(): number {
     const { backlogBytes, laneBytes } = this.#shares
-    // The buffer that holds the unwritten transactions grows by doubling, so leave room for that.
+    // Allow only a quarter of the free memory, because the buffer for these transactions doubles
+    // its size when it grows.
     return Math.max(2 * laneBytes, Math.min(backlogBytes, -this.#excessBytes / 4))
   }
 
   /**
-   * Whether the kernel uses a lot of memory for socket buffers. If so, sockets must be reset,
-   * because the kernel keeps the buffers of a socket that is only closed.
+   * Whether the kernel uses a lot of memory for socket buffers. If so, a connection must be ended
+   * with a TCP reset. After a normal close, the kernel would keep the socket's buffers.
    */
   get areSocketsLarge(): boolean {
     return this.#areSocketsLarge
@@ -156,15 +170,16 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether a large read may be served. `isOverdue` says that its client must get some bytes soon.
+   * Checks whether there is enough memory to serve a large read. `isOverdue` means that the read
+   * has waited so long that its client could soon time out.
    */
   hasRoom(isOverdue: boolean): boolean {
     return !this.isShortOfRoom || (isOverdue && this.#decision.largeReads === 'delayed')
   }
 
   /**
-   * Returns the size of the unsent output in the holder's socket. It includes the kernel's buffer
-   * if such buffers are what fills the memory.
+   * Returns the size of the unsent output in a connection's socket. Output in the kernel's buffer
+   * counts only if memory is short and the kernel uses a lot of memory for socket buffers.
    */
   socketBytesOf(holder: Holder): number {
     if (!this.#areSocketsLarge || !this.isShortOfRoom) return holder.socketBytes()
@@ -172,9 +187,10 @@ export class MemoryBudget {
   }
 
   /**
-   * Called before large output that can't wait is sent. Clients that were just disconnected keep
-   * their memory until their sockets release it. If they already keep too much, disconnecting more
-   * clients would free nothing in time. In that case, this method disconnects `holder` itself.
+   * Call this before sending large output that can't be delayed to the connection `holder`. This
+   * method disconnects `holder` if too much memory is still held by clients that were just
+   * disconnected. Their sockets release that memory only later, so disconnecting further clients
+   * wouldn't make room for the output in time.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
     const { pinnedMaxBytes, usedBytes } = this.#decision
@@ -190,13 +206,13 @@ export class MemoryBudget {
     if (this.#creditBytes < 0) this.#owner.turn(() => this.review())
   }
 
-  /** Forgets a holder whose socket has closed. */
+  /** Stops tracking the memory of a connection whose socket has closed. */
   forget(holder: Holder): void {
     this.#holdings.delete(holder)
   }
 
   /**
-   * Records that the member may now hold this many more bytes. Call this only inside
+   * Records that the member's memory use may have grown by `bytes`. Call this only inside
    * `Pipeline.turn`.
    */
   charge(bytes: number): void {
@@ -204,7 +220,7 @@ export class MemoryBudget {
     if (this.#creditBytes < 0) this.review()
   }
 
-  /** Whether the holder may set a new watch that needs `bytes` of memory. */
+  /** Checks whether the connection `holder` may set a new watch that needs `bytes` of memory. */
   admitsWatch(holder: Holder, bytes: number): boolean {
     if (this.#owner.database.watches.holdLessThan(this.watchesMaxBytes)) return true
     const { clientWatchesMaxBytes, exemptFromWatchLimit } = this.#decision.admission
@@ -213,8 +229,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Whether a connection is admitted. An address that may not open any more sessions may still
-   * connect, so that probes and `zk status` keep working.
+   * Checks whether a new connection from this address is accepted. An address that may open no more
+   * sessions can still be allowed to connect, so that probes and `zk status` keep working.
    */
   admitsConnection(address: string): boolean {
     if (!this.#decision.admission.refusedConnections.has(address)) return true
@@ -230,7 +246,7 @@ export class MemoryBudget {
     return false
   }
 
-  /** Reads the limit again. Returns whether it has changed. */
+  /** Reads the process's memory limit again, and returns whether it has changed. */
   followLimit(): boolean {
     const { limitBytes } = this.#shares
     this.#shares = memoryShares(this.#owner.config, this.#ports.memory.limitBytes())
@@ -256,7 +272,10 @@ export class MemoryBudget {
     this.#owner.onReview()
   }
 
-  /** Ends the connections that were dropped in the current `Pipeline.turn`. */
+  /**
+   * Ends the connections that the budget has chosen to disconnect during the current
+   * `Pipeline.turn`.
+   */
   endDropped(): void {
     if (this.#dropped.length === 0) return
     const dropped = this.#dropped
@@ -310,8 +329,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Schedules another `Pipeline.turn`. At its end, the waiting reads are served if there is now
-   * enough memory for their replies.
+   * Schedules another call of `review`, in a new `Pipeline.turn`. When that turn ends, the waiting
+   * reads are served if there is enough memory for their replies.
    */
   #retryLater(): void {
     if (this.#willRetry) return

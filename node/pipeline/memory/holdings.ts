@@ -1,4 +1,7 @@
-/** Measures what each client makes the member hold, and whether the client reads its output. */
+/**
+ * Measures how much of the member's memory each client occupies, and whether the client reads its
+ * output.
+ */
 import { hasBuffers, type MemoryUsage, STALLED_MS } from './policy.ts'
 import type { SocketQueues } from './system-memory.ts'
 
@@ -9,7 +12,7 @@ export interface Holder {
   readonly remote: { readonly address: string }
   /** The session id, or 0 if there is none. */
   readonly sessionId: bigint
-  /** The memory of the objects for the connection and its socket. */
+  /** The memory used by the connection object and its socket object. */
   baseBytes(): number
   watchBytes(): number
   /** The memory of requests that are incomplete or waiting to be executed. */
@@ -17,8 +20,8 @@ export interface Holder {
   /** The memory of the output that the kernel has not taken yet. */
   queuedBytes(): number
   /**
-   * The total bytes handed to the socket, and the part of them that is still waiting for the
-   * kernel.
+   * `sentBytes` is the total that has been written to the socket. `socketBytes` is the part of that
+   * total that the kernel hasn't accepted yet.
    */
   sentBytes(): number
   socketBytes(): number
@@ -28,19 +31,19 @@ export interface Holder {
    */
   onSignOfLife?(): void
   /**
-   * Returns the timeout of the holder's session if the session will expire unless `onSignOfLife` is
-   * called.
+   * If the connection's session will expire unless `onSignOfLife` is called, returns the session's
+   * timeout. Otherwise returns undefined.
    */
   endangeredTimeoutMs?(nowMs: number): number | undefined
-  /** Called when there may be room for more of the holder's output. */
+  /** Called when there may be enough memory to send more of this connection's output. */
   continueLongReply?(): void
-  /** Frees its buffers at once. This may happen while a write is being applied. */
+  /** Frees the connection's buffers at once. It may be called while a write is being applied. */
   drop(): void
-  /** Ends the connection after `drop`, and logs the reason. */
+  /** Closes the connection and logs the reason. It is called after `drop`. */
   refuse(reason: string): void
 }
 
-/** The usage of one holder at the last review. */
+/** The memory that one connection used when it was last measured. */
 export class Holding implements MemoryUsage {
   readonly holder: Holder
   readonly address: string
@@ -52,8 +55,8 @@ export class Holding implements MemoryUsage {
   stillMs = 0
   reader: MemoryUsage['reader'] = 'unknown'
   /**
-   * The total output that the kernel has accepted, and how much of it was still in the kernel's
-   * send queue at the last check.
+   * `#takenBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is how much
+   * of that output was still in the kernel's send queue at the last check.
    */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined
@@ -63,7 +66,10 @@ export class Holding implements MemoryUsage {
    */
   #isBehind = false
   #movedAtMs = 0
-  /** The time of the first `checkForStall` since the client last read any output. */
+  /**
+   * When the client was first suspected of having stalled. This is the time of the first
+   * `checkForStall` after it last read any output.
+   */
   #suspectedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(holder: Holder) {
@@ -80,16 +86,17 @@ export class Holding implements MemoryUsage {
   }
 
   /**
-   * An upper bound for the output that is waiting in the holder's socket and in the kernel. It is
-   * also valid between two reviews.
+   * An upper bound for the output that is waiting in the socket and in the kernel. It includes
+   * output that was written after the last call of `measure`.
    */
   get undeliveredBytes(): number {
     return this.holder.sentBytes() - this.#takenBytes + this.kernelBytes
   }
 
   /**
-   * Measures the holder. `queues` is undefined if this review has not asked the kernel. Returns
-   * whether the client has shown a sign of life (`Holder.onSignOfLife`).
+   * Measures the connection's memory. `queues` holds the sizes of the kernel's socket queues, or is
+   * undefined if they weren't read this time. Returns whether the client has shown a sign of life
+   * (`Holder.onSignOfLife`).
    */
   measure(queues: SocketQueues | undefined, countsKernel: boolean, nowMs: number): boolean {
     const { holder, requestBytes } = this
@@ -121,9 +128,10 @@ export class Holding implements MemoryUsage {
   }
 
   /**
-   * Whether the client has read any output. A socket reports only complete writes, and Linux
-   * accepts more data only when a third of its buffer is free. For a slow reader that can take many
-   * seconds, so a change in the kernel's send queue counts as progress too.
+   * Checks whether the client has read any output since the last call. The socket alone shows that
+   * too late, because it reports only completed writes. Linux accepts more data only when a third
+   * of its buffer is free, which can take many seconds with a slow reader. So a change in the
+   * kernel's send queue counts as progress too.
    */
   #hasMoved(takenBytes: number, queues: SocketQueues | undefined): boolean {
     const before = this.#sendQueueBytes

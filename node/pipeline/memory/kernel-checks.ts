@@ -7,8 +7,8 @@
 import type { Holding } from './holdings.ts'
 
 /**
- * A socket counts as "still" once its client has read nothing for this long. Only still sockets
- * give a reason to ask the kernel. This is also the minimum time between two checks.
+ * A socket counts as "still" when its client has read nothing for this long. The kernel is asked
+ * only if some socket is still. This is also the minimum time between two checks.
  */
 const STILL_MS = 500
 /**
@@ -17,9 +17,9 @@ const STILL_MS = 500
  */
 const CHECKS_PER_TIMEOUT = 5
 /**
- * The member asks the kernel about clients that seem to have stopped reading once they hold this
- * share of the clients' memory. That is half of the share at which stalled clients are
- * disconnected.
+ * A fraction of the memory limit for all clients. If the clients that seem to have stopped reading
+ * hold more than this together, the member asks the kernel whether they are still reading. Stalled
+ * clients are disconnected when they hold twice as much.
  */
 const CONTESTED_PART: number = 1 / 8
 
@@ -27,15 +27,19 @@ export class KernelChecks {
   #checkedAtMs = Number.NEGATIVE_INFINITY
   #still: readonly Holding[] = []
 
-  /** Call this after each measurement of all clients. */
+  /**
+   * Records which clients seem to have stopped reading. Call this each time that the member has
+   * measured the clients' memory use. `hasChecked` is true if that measurement asked the kernel
+   * about the sockets.
+   */
   measured(behind: readonly Holding[], hasChecked: boolean, nowMs: number): void {
     this.#still = behind.filter(each => each.stillMs >= STILL_MS)
     if (hasChecked) this.#checkedAtMs = nowMs
   }
 
   /**
-   * Whether the clients that seem to have stopped reading hold a large share of the clients'
-   * memory.
+   * Checks whether the clients that seem to have stopped reading hold a large part of `maxBytes`,
+   * the memory limit for all clients.
    */
   holdMuchOf(maxBytes: number): boolean {
     const bytes = this.#still.reduce((sum, each) => sum + each.replyBytes + each.requestBytes, 0)

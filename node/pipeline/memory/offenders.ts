@@ -1,4 +1,7 @@
-/** Names the clients that are refused or dropped for lack of memory, in the log and the status. */
+/**
+ * Reports which clients were refused or disconnected for lack of memory. The reports appear in the
+ * log and in the member's status.
+ */
 import { shownBytes } from '../../../lib/base/amounts.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
@@ -32,7 +35,10 @@ export class Offenders {
     return this.#disconnections
   }
 
-  /** Which client was refused or dropped just now, and why. */
+  /**
+   * Says which client was last refused or disconnected, and why. It is undefined if that was more
+   * than SHOWN_MS ago.
+   */
   get latest(): string | undefined {
     const { text, atMs } = this.#latest
     return this.#clock.monotonicMs() - atMs < SHOWN_MS ? text : undefined

@@ -1,14 +1,15 @@
 /**
- * The memory policy for clients: one pure function from measurements to a decision.
+ * The memory policy for clients. It is a pure function that turns measurements into a decision.
  *
  * Replies can wait, so they are slowed down long before memory runs out. Clients are disconnected
- * only over memory that can't be deferred: watches, connections, notifications, and requests that
- * have already arrived.
+ * only because of memory use that can't be postponed: watches, connections, notifications, and
+ * requests that have already arrived.
  *
- * Each call of `clients.limit` in `decide` is one reason for a disconnect. Two more reasons can't
- * wait for a review, and are handled elsewhere. `limitUnread` limits the output of a single client,
- * and `MemoryBudget.beforeLargeOutput` applies when disconnecting other clients would free their
- * memory too late.
+ * In `decide`, each call of `clients.limit` enforces one limit by disconnecting clients. Two more
+ * limits are enforced elsewhere, because they can't wait for the next call of `decide`:
+ * - `limitUnread` limits the output of a single client.
+ * - `MemoryBudget.beforeLargeOutput` disconnects a client that is about to get a large output, if
+ *   disconnecting other clients wouldn't free memory soon enough.
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
@@ -21,71 +22,90 @@ export const SMALL_OUTPUT_BYTES: number = 16 << 10
 export const STALLED_MS = 5000
 
 /**
- * Once replies use this share of the memory available for replies, large replies are streamed from
- * the tree instead of being copied.
+ * When replies fill this share of the memory available to them, further large replies are streamed
+ * from the tree instead of being copied.
  */
 const STREAMED_PART: number = 1 / 4
-/** From this share of the clients' memory on, large reads are delayed for a limited time. */
+/**
+ * When unsent replies fill more than this share of the memory available to them, large reads are
+ * delayed for a limited time.
+ */
 const DELAYED_PART: number = 1 / 2
-/** From this share of the clients' memory on, large reads wait until there is room. */
+/**
+ * When unsent replies fill more than this share of the memory available to them, large reads wait
+ * until there is room.
+ */
 const STOPPED_PART: number = 3 / 4
 /**
- * Two thresholds, as shares of the clients' memory. When connections and watches together reach the
- * first threshold, the clients that hold the most are refused further watches, and the addresses
- * that hold the most are refused further sessions or connections. Above the second, the clients
- * that hold the most are disconnected, so that the rest stays available for requests and replies.
+ * Two thresholds for the memory that all connections and watches use together. Both are shares of
+ * the memory that is available for clients.
+ *
+ * At REFUSED_PART, the clients with the most watches can't add more, and the addresses with the
+ * highest use can't open more sessions or connections. Above RETAINED_PART, the clients with the
+ * highest use are disconnected, so that memory remains for requests and replies.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
 /**
- * Requests that can't be executed yet are read only while clients use less than this share of their
- * memory.
+ * The member reads ahead only while clients use less than this share of their memory. Reading ahead
+ * means taking requests from a socket before they can be executed.
  */
 const READ_AHEAD_PART: number = 1 / 2
 /**
- * A client, an address or all stalled clients together count as the cause of a shortage if they use
- * more than this share of the clients' memory.
+ * A client or an address counts as the cause of a memory shortage if it uses more than this share
+ * of the memory that is available for clients. The clients that have stopped reading count as the
+ * cause if they use more than this share together.
  */
 const CAUSE_PART: number = 1 / 4
 /**
- * Clients are disconnected until the total is this share below its limit, so that it doesn't exceed
- * the limit again right away.
+ * When the clients exceed a memory limit, enough of them are disconnected to leave this share of
+ * the limit free. That keeps the remaining clients from exceeding the limit again right away.
  */
 const HYSTERESIS_PART: number = 1 / 8
 /**
- * The member measures all clients again, at the latest, when their memory use has grown by this
- * share of `clientBytes` or of the memory available for replies, whichever is smaller.
+ * After the clients' memory use has grown by a certain amount, the member measures all clients
+ * again. That amount is at most this share of `clientBytes`, and at most this share of the memory
+ * available for replies.
  */
 const CREDIT_PART: number = 1 / 8
-/** Watches may use this share of the clients' memory, however many connections there are. */
+/**
+ * This share of the clients' memory is always available for watches, no matter how many connections
+ * there are.
+ */
 const WATCHES_LEAST_PART: number = 1 / 8
 /**
- * When clients are compared, a size or difference is ignored if it is below this share of the
- * larger client.
+ * When the memory use of two clients or addresses is compared, the smaller amount counts as
+ * negligible if it is below this share of the larger amount.
  */
 const MINOR_PART: number = 1 / 8
-/** A session counts as small if its watches need at most this share of `clientBytes`. */
+/** A session counts as small if its watches use no more than this share of `clientBytes`. */
 const SMALL_PART: number = 1 / 128
 /** A client is never disconnected because of its buffers if they are no larger than this. */
 const TRIVIAL_BYTES: number = 4 << 10
 /**
- * When the member chooses clients to disconnect, a client's buffers weigh more the longer it hasn't
- * read anything. Their size is added once more for each period of this length, up to `STALLED_MS`.
+ * When the member ranks clients for disconnecting, the size of a client's buffers is multiplied by
+ * a factor for their age. The factor starts at 1, and grows by 1 for every `AGE_STEP_MS` in which
+ * the client reads nothing. It stops growing after `STALLED_MS`.
  */
 const AGE_STEP_MS = 250
 
-/** What one client makes the member hold. */
+/** The memory that the member uses for one client. */
 export interface MemoryUsage {
   readonly address: string
   readonly hasSession: boolean
   readonly baseBytes: number
   readonly watchBytes: number
   readonly requestBytes: number
-  /** The memory of replies and notifications in the process. */
+  /** The memory of the replies and notifications that are still buffered in this process. */
   readonly replyBytes: number
-  /** The memory of replies and notifications in the kernel, if that counts towards the limit. */
+  /**
+   * The memory of replies and notifications in the kernel's socket buffer. It is 0 unless socket
+   * buffers are using a lot of memory overall.
+   */
   readonly kernelBytes: number
-  /** How long the client has had buffers without reading any output. */
+  /**
+   * How long the client's buffers have been waiting without the client reading any of its output.
+   */
   readonly stillMs: number
   /**
    * Whether the client reads its output. It is `unknown` if no output has had to wait for the
@@ -99,11 +119,11 @@ export interface Measurements<Client extends MemoryUsage> {
   readonly unreadMaxBytes: number
   /** The memory of the tree and the sessions. */
   readonly dataBytes: number
-  /** By how much the process and its sockets are larger than `safeBytes`. Usually negative. */
+  /** The memory of the process and its sockets, minus `safeBytes`. This is usually negative. */
   readonly excessBytes: number
   /**
-   * The memory of the output of clients that were just disconnected. Sockets release it when the
-   * round of the event loop ends.
+   * The memory for the unsent output of clients that were just disconnected. Their sockets release
+   * it only at the end of the current iteration of the event loop.
    */
   readonly pinnedBytes: number
   /** All clients, in the order of their arrival. */
@@ -112,53 +132,66 @@ export interface Measurements<Client extends MemoryUsage> {
 
 export interface Drop<Client> {
   readonly client: Client
-  /** The total memory use that exceeded its limit, and that limit. */
+  /**
+   * This client is disconnected because the clients together have exceeded a memory limit.
+   * `maxBytes` is that limit, and `allBytes` is how much they used.
+   */
   readonly allBytes: number
   readonly maxBytes: number
 }
 
-/** Which clients may get further watches, sessions and connections. */
+/** Decides which clients may still add watches, create sessions and open connections. */
 export interface MemoryAdmission {
   /**
-   * Once all watches together need this much memory, each client may hold only
+   * When all watches together use this much memory, each client's watches are limited to
    * `clientWatchesMaxBytes`.
    */
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
   /**
-   * The addresses that are exempt from `clientWatchesMaxBytes`. Each of these addresses uses little
-   * memory in total. It may have the single largest session, but that session isn't to blame,
-   * because the shortage is caused by many smaller sessions at another address.
+   * The addresses whose clients are exempt from `clientWatchesMaxBytes`. An address is exempt if
+   * its watches use far less memory than those of some other address. This protects one large
+   * session when many smaller sessions from another address cause the shortage.
    */
   readonly exemptFromWatchLimit: ReadonlySet<string>
   readonly refusedSessions: ReadonlySet<string>
   readonly refusedConnections: ReadonlySet<string>
-  /** How much memory clients would need so that no small session is refused. */
+  /**
+   * How much memory the clients would need so that none of the current small sessions is refused
+   * (see `SMALL_PART`).
+   */
   readonly wantedBytes: number
 }
 
 export interface MemoryDecision<Client> {
   readonly drops: readonly Drop<Client>[]
   /**
-   * The memory that the clients still hold after this decision's disconnects, and the limit for
-   * that memory.
+   * `usedBytes` is the memory that clients still use after those in `drops` have been disconnected.
+   * `maxBytes` is the limit for that memory.
    */
   readonly usedBytes: number
   readonly maxBytes: number
-  /** The unsent output that one connection may have. */
+  /** How many bytes of unsent output one connection may have. */
   readonly allowanceBytes: number
   readonly largeReads: 'served' | 'delayed' | 'stopped'
-  /** Whether waiting connections may go on reading their sockets (`limits/read-ahead.ts`). */
+  /**
+   * Whether a connection may keep reading requests from its socket while they can't be executed yet
+   * (`limits/read-ahead.ts`).
+   */
   readonly mayReadAhead: boolean
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number
   /**
-   * The limit for `pinnedBytes`. Above it, disconnecting more clients would free their memory too
-   * late.
+   * The limit for `pinnedBytes`, the memory that disconnected clients haven't released yet. If this
+   * limit is exceeded, the member can't count on further disconnects to free memory in time for a
+   * large output.
    */
   readonly pinnedMaxBytes: number
   readonly admission: MemoryAdmission
-  /** True if the process has used up half of the margin between `safeBytes` and its limit. */
+  /**
+   * True if the size of the process is closer to its memory limit than to `safeBytes`, or above the
+   * limit.
+   */
   readonly isCritical: boolean
   /** The decision stays valid until clients have used this much more memory. */
   readonly creditBytes: number
@@ -173,8 +206,8 @@ export function decide<Client extends MemoryUsage>(
   const isCritical = excessBytes > (shares.limitBytes - shares.safeBytes) / 2
   const availableBytes = Math.min(
     shares.dataBytes + shares.clientBytes - measured.dataBytes,
-    // Also take the size of the process into account, because our own sums don't include garbage,
-    // free blocks or the links between members.
+    // Also limit the clients by the measured size of the process. Our own accounting misses
+    // uncollected garbage, allocated blocks that are unused, and the connections between members.
     clients.sums.all + pinnedBytes - excessBytes,
   )
   const maxBytes = Math.floor(Math.max(shares.clientBytes / 2, availableBytes))
@@ -186,13 +219,13 @@ export function decide<Client extends MemoryUsage>(
     Math.max(buffersLeastBytes, allMaxBytes - clients.sums.all + clients.sums.output)
   const filledPart = (pinned: number): number =>
     Math.max((clients.sums.output + pinned) / roomBytes(), clients.sums.unread / unreadMaxBytes)
-  // A stalled client, which may just be in a long pause, keeps its connection unless other clients
-  // need its memory.
+  // A client that has stopped reading may just be in a long pause. So it keeps its connection
+  // unless other clients need the memory that it uses.
   const isInTheWay = filledPart(0) > DELAYED_PART
   const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
   clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
-  // Of the clients that have unread output, always spare the one that ranks last. The output of a
-  // single client is limited separately (`unread-replies.ts`).
+  // Never disconnect the lowest-ranked client with unread output here, even if it is the only one.
+  // A separate limit covers the output of a single client (`unread-replies.ts`).
   clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
 
@@ -228,17 +261,23 @@ export function hasBuffers(client: MemoryUsage): boolean {
 type Kind = 'retained' | 'output' | 'buffers' | 'unread' | 'stalled' | 'all'
 
 const BYTES: Readonly<Record<Kind, (client: MemoryUsage) => number>> = {
-  /** The memory that stays in use until the connection ends. */
+  /**
+   * The memory of the connection and its watches. Unlike buffers, it isn't freed when the client
+   * reads its replies.
+   */
   retained: client => client.baseBytes + client.watchBytes,
   output: client => client.replyBytes + client.kernelBytes,
-  /** What a client frees by reading its replies and completing its requests. */
+  /** The memory that is freed when a client reads its replies and its requests are completed. */
   buffers: client => client.requestBytes + BYTES.output(client),
   unread: client => (client.reader === 'reading' ? 0 : client.replyBytes),
   stalled: client => (client.reader === 'stalled' ? BYTES.buffers(client) : 0),
   all: client => BYTES.retained(client) + BYTES.buffers(client),
 }
 
-/** The clients that stay connected, and what they hold together. */
+/**
+ * Tracks which clients stay connected during one call of `decide`, and how much memory they use
+ * together.
+ */
 class Clients<Client extends MemoryUsage> {
   readonly drops: Drop<Client>[] = []
   readonly sums = { retained: 0, output: 0, unread: 0, stalled: 0, all: 0 }
@@ -250,8 +289,8 @@ class Clients<Client extends MemoryUsage> {
   }
 
   /**
-   * If all clients together use more than `maxBytes` of the memory named by `kind`, disconnects
-   * clients in the given order until the total is somewhat below `maxBytes`.
+   * Enforces a limit on one kind of memory, summed over all clients. If the sum exceeds `maxBytes`,
+   * clients are disconnected in the given order until the sum is somewhat below `maxBytes`.
    */
   limit(
     kind: Exclude<Kind, 'buffers'>,
@@ -281,9 +320,10 @@ class Clients<Client extends MemoryUsage> {
 }
 
 /**
- * Ranks clients by their buffers. Those that have held the most for the longest time come first, so
- * that a client in the middle of one large request does not outrank stalled ones. If a client's
- * connection and watches need more than `giantBytes`, they count like stalled buffers.
+ * Ranks clients by the size and age of their buffers, with the largest and oldest first. Without
+ * the age, a client that is just sending one large request could rank above clients that have
+ * stopped reading. If a client's connection and watches use more than `giantBytes`, that memory is
+ * added to the rank as if it were a buffer of the maximum age.
  */
 function byBuffers<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -301,9 +341,10 @@ function byBuffers<Client extends MemoryUsage>(
 }
 
 /**
- * Ranks clients by the memory that they retain. The small sessions of an address count together,
- * and come first only if they far outweigh every large session. Among small sessions of about the
- * same size, the newest comes first.
+ * Ranks clients by the memory of their connections and watches, largest first. A small session (see
+ * `SMALL_PART`) is ranked together with the other small sessions from its address. Such a group
+ * ranks above a large session only if the group uses far more memory. Within a group, the newest of
+ * similarly sized sessions comes first.
  */
 function byRetained<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -344,8 +385,8 @@ function admit(
   const watchesMaxBytes = Math.floor(
     Math.max(maxBytes * WATCHES_LEAST_PART, watchesBytes + freeBytes),
   )
-  // Compute the sums by address only near the limits. Far from the limits nothing is refused, so
-  // most reviews don't need those sums.
+  // Sum up the memory of each address only if the clients are near a limit. Otherwise nothing is
+  // refused, so most calls don't need those sums.
   const addresses = freeBytes <= 0 || watchesBytes >= watchesMaxBytes / 2 ? byAddress(left) : []
   const where = (applies: (sums: AddressSums) => boolean): ReadonlySet<string> =>
     new Set(addresses.filter(applies).map(({ address }) => address))
@@ -365,7 +406,7 @@ interface AddressSums {
   readonly address: string
   watchBytes: number
   baseBytes: number
-  /** The part of `baseBytes` for connections without a session. */
+  /** The part of `baseBytes` that comes from connections without a session. */
   sessionlessBytes: number
 }
 

@@ -1,11 +1,12 @@
 /**
- * The part of the tree's memory that is reserved for coordination, such as locks: small ephemeral
- * znodes, their parents, and counters. An administrator can also use it to set a quota or an ACL
- * that stops the client that is filling the tree.
+ * The part of the tree's memory that is reserved for coordination, such as locks. It holds small
+ * ephemeral znodes, their parents, and counters. An administrator can also use the reserve to set a
+ * quota or an ACL, in order to stop a client that is filling the tree.
  *
- * A session may hold a fixed share of what is still free. So each greedy session gets less than the
- * one before, and there is always some left for a modest one (Choudhury and Hahne, "Dynamic queue
- * length thresholds for shared-memory packet switches").
+ * A session may hold a fixed fraction of the part of the reserve that is still free. So each greedy
+ * session gets less than the one before, and some memory is always left for a session that needs
+ * little (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
+ * switches").
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { parentLength } from '../../../lib/wire/path-bytes.ts'
@@ -17,8 +18,8 @@ import type { PendingNode } from '../pending-nodes.ts'
 const SESSION_PART: number = 1 / 64
 const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10
 /**
- * The size limit for a tiny value, which is enough for an epoch, a count, or the address that
- * Curator writes by default.
+ * The largest znode value that counts as tiny. It is enough for an epoch, a counter, or the
+ * client's IP address, which Curator writes into a znode by default.
  */
 export const TINY_VALUE_MAX_BYTES = 40
 export const PATH_MAX_BYTES = 1024
@@ -26,26 +27,31 @@ export const PATH_MAX_BYTES = 1024
 const RULE_MAX_BYTES: number = 4 << 10
 /**
  * How many unproven parents a session may have. An unproven parent is an empty znode that the
- * session has created with memory from the reserve. It becomes proven when the session creates an
- * ephemeral znode, which suggests that it is the parent of a lock.
+ * session has created with memory from the reserve. It may be the parent of a lock, or it may be
+ * ordinary data. When the session creates an ephemeral znode, we assume the former, and its parents
+ * count as proven.
  */
 const UNPROVEN_MAX = 16
 /**
- * A session may exceed `UNPROVEN_MAX` while all unproven parents together use less than this share
- * of the reserve, because Curator starts all its recipes at once, and so creates many parents
- * before the first ephemeral znode.
+ * A session may exceed `UNPROVEN_MAX` as long as all unproven parents together use less than this
+ * fraction of the reserve. Curator needs this, because it starts all its recipes at once, and so
+ * creates many parents before the first ephemeral znode.
  */
 const UNCOUNTED_PART: number = 1 / 8
 /**
- * All unproven parents together may take half of the reserve. For a new one that has more than this
- * many siblings, the limit is a quarter.
+ * Normally a new unproven parent (see `UNPROVEN_MAX`) is allowed while all unproven parents
+ * together use less than half of the reserve. If its own parent has more than this many children,
+ * the limit is a quarter of the reserve.
  */
 const MANY_CHILDREN = 1000
 
 interface Account {
   readonly session: SessionId
   bytes: number
-  /** The parents that the session has created since its last ephemeral znode. */
+  /**
+   * The grants for the parent znodes that the session has created since it last created an
+   * ephemeral znode (see `UNPROVEN_MAX`).
+   */
   readonly unproven: Set<Grant>
 }
 
@@ -61,9 +67,9 @@ export class Reserve {
   readonly startBytes: number
   readonly #accounts = new Map<SessionId, Account>()
   /**
-   * The memory that was granted from the reserve, by the path of the created znode. When the znode
-   * is deleted, the memory is credited back to the session that created it, even if another session
-   * deletes it.
+   * The memory that was granted from the reserve, keyed by the path of the created znode. When the
+   * znode is deleted, the memory is refunded to the session that created the znode, even if another
+   * session deleted it.
    */
   readonly #grants = new Map<string, Grant>()
   #unprovenBytes = 0
@@ -75,8 +81,8 @@ export class Reserve {
   }
 
   /**
-   * Whether the current transaction of `changes` may use the reserve. If so, it is charged to the
-   * session.
+   * Checks whether the transaction that is being prepared in `changes` may use the reserve. If so,
+   * this method charges the session for the memory that the transaction needs.
    */
   grants(session: SessionId, changes: PendingChanges, treeBytes: number): boolean {
     const account = this.#accounts.get(session) ?? { session, bytes: 0, unproven: new Set<Grant>() }
@@ -97,7 +103,10 @@ export class Reserve {
     return true
   }
 
-  /** Refunds what the current transaction of `changes` frees, once it is proposed. */
+  /**
+   * Refunds the memory that the current transaction of `changes` frees. Call this when the
+   * transaction is proposed.
+   */
   refund(changes: PendingChanges): void {
     if (this.#grants.size === 0) return
     for (const node of changes.changed()) {
@@ -119,9 +128,9 @@ export class Reserve {
     })
     const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
-    // Even above the limit, let a session create the remaining parents of a path that it has begun
-    // to create. Otherwise many concurrent locks would each create half of their path, and none
-    // would get as far as its ephemeral znode.
+    // A session that is above `UNPROVEN_MAX` may still create the remaining parents of a path that
+    // it has begun. Otherwise, if a session took many locks at once, each lock would create only
+    // part of its path. None of them would get as far as creating its ephemeral znode.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
       if (grant === undefined || !account.unproven.has(grant)) return false
@@ -132,8 +141,8 @@ export class Reserve {
   }
 
   /**
-   * Charges a znode's growth to the session. The session also takes over what other sessions were
-   * charged for that znode.
+   * Charges the session for the bytes by which a znode grows. Any earlier charge for that znode
+   * moves to this session too.
    */
   #grant(account: Account, { growthBytes, path }: PendingNode): Grant {
     const grant = { account, bytes: growthBytes + this.#release(path, Number.POSITIVE_INFINITY) }
@@ -175,9 +184,10 @@ function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
     return changes.isNew(node) ? 'ephemeral' : 'existing'
   }
   if (!changes.hasNewValue(node) || isWithin(node.path, QUOTA_PATH)) {
-    // An administrator must be able to set an ACL or a quota in a full tree. The memory for such a
-    // change isn't freed when the session ends. So it counts towards the same limits as unproven
-    // parents, which keeps it from using up the reserve.
+    // An administrator must be able to set an ACL or a quota even if the tree is full. The memory
+    // for such a change isn't freed when the session ends, so these changes could use up the
+    // reserve. Therefore they get the same limits as the empty parent znodes of locks (see
+    // `UNPROVEN_MAX`).
     return node.growthBytes > RULE_MAX_BYTES ? undefined : 'parent'
   }
   if (valueBytes > TINY_VALUE_MAX_BYTES) return undefined

@@ -5,16 +5,17 @@
  */
 import type { MemoryShares } from '../../config/memory.ts'
 
-/** The memory of a session on the leader, which needs the most. */
+/** The memory that one session uses on the leader. Other members need less. */
 const SESSION_BYTES = 512
 /**
- * An address that has opened fewer than this many sessions since the total became high isn't
- * considered the cause.
+ * When the total number of sessions is high, the member counts how many new sessions each address
+ * opens. An address that has opened fewer than this many isn't considered the cause of the high
+ * total.
  */
 const FEW = 100
 /**
- * Addresses that aren't the cause may keep opening sessions, until the total reaches this multiple
- * of the limit.
+ * An address that has opened fewer than `FEW` sessions may exceed the limit on the total number of
+ * sessions. It is refused only when the total reaches this multiple of that limit.
  */
 const FOR_OTHERS = 1.25
 
@@ -32,7 +33,10 @@ export class SessionCount {
     return this.#owner.sessionCount * SESSION_BYTES
   }
 
-  /** Decides whether this address may open a session, and counts it. */
+  /**
+   * Returns whether this address may open another session. While the total number of sessions is
+   * high, it also counts how many sessions it has admitted from each address.
+   */
   admits(address: string): boolean {
     const part = this.bytes / (this.#budget.shares.clientBytes / 2)
     if (part < 1 / 2) {

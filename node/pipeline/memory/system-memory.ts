@@ -6,25 +6,34 @@ export interface SocketQueues {
 
 /** What the operating system says about the memory of this process. */
 export interface SystemMemory {
-  /** The smallest limit that applies. It may change while the member runs. */
+  /**
+   * Returns the lowest of the memory limits that apply to this process. The limit may change while
+   * the member runs.
+   */
   limitBytes(): number
-  /** The limit of the JavaScript heap, which Node.js has fixed at its start. */
+  /** The limit of the JavaScript heap. Node.js sets it at startup, and it doesn't change. */
   readonly heapLimitBytes: number
   /**
-   * What the process uses without its sockets. Near `safeBytes`, garbage is collected before
-   * measuring.
+   * Returns the memory that the process uses, without its socket buffers. `safeBytes` is the usage
+   * that the caller wants to stay below. Close to that value, the method may collect garbage first.
    */
   usedBytes(safeBytes: number): number
-  /** Buffers of all sockets in the kernel, if they count towards the limit. */
+  /**
+   * Returns the size of the kernel's buffers for all sockets, or 0 if those buffers don't count
+   * towards the memory limit.
+   */
   socketBytes(): number
   /**
-   * The kernel's buffers for each peer's `address:port`, even if they don't count towards the
-   * limit. This takes milliseconds.
+   * Returns the sizes of the kernel's socket buffers, keyed by the peer's `address:port`. The
+   * buffers are included even if they don't count towards the memory limit. A call takes
+   * milliseconds.
    */
   socketBytesByPeer(): ReadonlyMap<string, SocketQueues>
 }
 
-/** Fixed figures, for a member that doesn't have a process of its own. */
+/**
+ * Returns a SystemMemory with constant values, for a member that doesn't have a process of its own.
+ */
 export function fixedMemory(limitBytes: number): SystemMemory {
   return {
     limitBytes: () => limitBytes,

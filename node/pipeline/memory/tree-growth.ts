@@ -1,6 +1,7 @@
 /**
- * Decides whether a write may make the tree larger. It considers the write's net growth, and that
- * of all writes in flight. A leader or standalone server creates one instance for each role.
+ * Decides whether a write may make the tree larger. It adds up the tree's size and the net growth
+ * from this write and all writes in flight, and compares the sum with the tree's limit. A member
+ * creates a new `TreeGrowth` each time it starts to lead or to serve standalone.
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
@@ -9,7 +10,9 @@ import { Reserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 
 /**
- * The write that makes the tree reach its limit may exceed that limit by this share of the reserve.
+ * The last write that is accepted before the tree is full may take the tree over its limit. The
+ * excess may be at most this fraction of the memory that is reserved for coordination
+ * (`reserve.ts`).
  */
 const OVERSHOOT: number = 1 / 4
 
@@ -17,9 +20,12 @@ export class TreeGrowth {
   readonly #tree: DataTree
   readonly #changes: PendingChanges
   readonly #limit: TreeLimit
-  /** The growth by transactions that are proposed and not yet applied. */
+  /** The bytes that the proposed transactions will add to the tree when they are applied. */
   #pendingBytes = 0
-  /** The reserve, which exists only while the tree is full or nearly full. */
+  /**
+   * The extra memory that is set aside for locks and other coordination. It is defined only while
+   * the tree is full or nearly full.
+   */
   #reserve: Reserve | undefined = undefined
 
   constructor(tree: DataTree, changes: PendingChanges, limit: TreeLimit) {
@@ -29,8 +35,9 @@ export class TreeGrowth {
   }
 
   /**
-   * Whether the current transaction of `changes` may be proposed. If so, its growth counts as
-   * pending.
+   * Checks whether the transaction that is being prepared may be proposed. If so, the bytes that it
+   * adds count towards the tree's size from now on. Call `applied` once the tree itself contains
+   * them.
    */
   admits(session: SessionId, isExempt: boolean): boolean {
     const { growthBytes } = this.#changes
@@ -57,11 +64,13 @@ export class TreeGrowth {
       return sizeBytes + growthBytes <= limitBytes + reserveBytes * OVERSHOOT
     }
     if (this.#reserve?.sizeBytes !== reserveBytes) {
-      // The tree may already exceed the limit and the reserve, after the limit was lowered or under
-      // an Apache leader. Locks must still work then, so the reserve starts at the current size.
+      // The reserve normally begins at the limit. But the tree may already be larger than the limit
+      // plus the reserve, if the limit was lowered or the previous leader was an Apache server.
+      // Locks must still work in that case, so the reserve then begins at the tree's current size.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      // Never raise the tree size at which the reserve begins. Otherwise a fluctuating limit would
-      // grant a new reserve each time, and the tree would keep growing.
+      // If a reserve already exists, don't let the new one begin at a larger tree size, unless the
+      // limit itself is now higher. Otherwise each change of a fluctuating limit would grant a
+      // fresh reserve, and the tree would keep growing.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
       this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }

@@ -1,6 +1,6 @@
 /**
- * How large the tree may grow. Its size is computed from the data, so it does not depend on the
- * garbage collector, and all members agree on it.
+ * Decides how large the tree may grow. The tree's size is computed from its data instead of being
+ * measured. So the size doesn't depend on the garbage collector, and all members agree on it.
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { MemoryShares } from '../../config/memory.ts'
@@ -9,8 +9,8 @@ import type { Database } from '../../tree/database.ts'
 /** A tree counts as nearly full from this share of its limit on. */
 const NEARLY = 0.9
 /**
- * When many small sessions need memory, the tree's limit is lowered in steps of this share. It is
- * lowered by at most a quarter.
+ * When many small sessions (those with few watches) need memory, the tree's limit is lowered in
+ * steps of this fraction. `STEPS_MAX` restricts the total reduction to a quarter.
  */
 const STEP: number = 1 / 32
 const STEPS_MAX = 8
@@ -18,16 +18,16 @@ const STEPS_MAX = 8
 export interface VoterLimit {
   readonly bytes: number
   /**
-   * The voter with this limit. It is undefined for this member itself, or if the leader hasn't
-   * named the voter.
+   * The voter that has this limit. It is undefined if the limit is this member's own, or if the
+   * leader hasn't said whose limit it is.
    */
   readonly member?: PeerId
 }
 
 export class TreeLimit {
   /**
-   * On a leader, the smallest limit of the other voters. On a learner, the limit that its leader
-   * has announced.
+   * The tree size limit of the other members. On a leader, this is the smallest limit among the
+   * other voters. On a learner, it is the limit that the leader has announced.
    */
   ofOthers: VoterLimit | undefined = undefined
   /** The number of writes refused since the start. */
@@ -47,12 +47,14 @@ export class TreeLimit {
     this.#heapLimitBytes = heapLimitBytes
   }
 
-  /** The size of the largest tree that this member can hold. */
+  /**
+   * This member's own limit for the size of the tree, regardless of the limits of other members.
+   */
   get ownBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     const bytes = Math.floor((dataBytes - reserveBytes) * (1 - this.#leftPart))
-    // ACL lists are on the JavaScript heap, whose limit doesn't grow when the memory limit of a
-    // running member is raised.
+    // ACLs are stored on the JavaScript heap, so check the heap's limit too. That limit doesn't
+    // grow when the memory limit of a running member is raised.
     const isHeapFull = this.#owner.database.tree.acls.footprintBytes >= this.#heapLimitBytes
     return isHeapFull ? Math.min(bytes, this.#heapLimitBytes) : bytes
   }
@@ -62,13 +64,19 @@ export class TreeLimit {
     return Math.min(this.ownBytes, this.ofOthers?.bytes ?? Number.POSITIVE_INFINITY)
   }
 
-  /** The reserve of the voter that sets the limit. */
+  /**
+   * The extra space beyond the limit (`bytes`) that keeps locks, elections and registrations
+   * working in a full tree. It is a fixed proportion of that limit, even if the limit comes from
+   * another voter.
+   */
   get reserveBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     return (this.bytes * reserveBytes) / (dataBytes - reserveBytes)
   }
 
-  /** Whether this member's own limit is lower because of its clients. */
+  /**
+   * Whether this member has lowered its own limit for the tree to leave more memory to its clients.
+   */
   get isLowered(): boolean {
     return this.#leftPart > 0
   }
@@ -78,9 +86,10 @@ export class TreeLimit {
   }
 
   /**
-   * `bytes` is the memory that small sessions need. If that is more than the clients' share, this
-   * lowers the tree's limit to cover the difference, by at most `STEPS_MAX` steps. Otherwise one
-   * client that fills the tree could leave no memory for those sessions.
+   * Lowers the tree's limit to leave memory for small sessions (those with few watches). `bytes` is
+   * the memory that clients need so that no small session is refused. If that exceeds the clients'
+   * part of the budget, the limit drops by the difference, but by at most `STEPS_MAX` steps.
+   * Without this, one client that fills the tree could leave no memory for those sessions.
    */
   leaveToClients(bytes: number): void {
     const { clientBytes, dataBytes } = this.#budget.shares

@@ -1,4 +1,7 @@
-/** The sessions that this member has expired most recently, and what it knows of the causes. */
+/**
+ * Keeps a list of the sessions that this member has expired most recently, with the cause of each
+ * expiry as far as it is known.
+ */
 import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
 import type { ExpiryCause } from '../../../lib/wire/records/client-notes.ts'
 import type { Sighting } from './whereabouts.ts'

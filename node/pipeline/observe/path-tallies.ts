@@ -8,15 +8,16 @@ import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { Tally } from './tally.ts'
 
 /**
- * How many paths are counted separately. For znodes of the first two levels the limit is twice as
- * high, so that one deep subtree can't use up the limit and hide the other subtrees.
+ * The maximum number of paths that are counted separately. Once this limit is reached, paths in the
+ * top two levels of the tree are still added, up to twice the limit. That way, one deep subtree
+ * can't take all slots and hide the other subtrees.
  */
 export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
 /**
- * A path gets its own row if it has at least this share of a figure's total. The load of a path
- * with a smaller share is added to its parent's row.
+ * A path gets its own row if it accounts for at least this share of the total in any of the
+ * FIGURES. Otherwise its load is added to its parent's row.
  */
 const ROW_PART: number = 1 / 50
 const SLASH = 0x2f
@@ -37,8 +38,8 @@ class Branch {
 export class PathTallies {
   readonly #root = new Branch('/', undefined)
   /**
-   * The branches, by 30 bits of their path's hash. Siblings with the same bits share a row, which
-   * is rare.
+   * The counted paths, keyed by 30 bits of the path's hash. In the rare case that two siblings have
+   * the same key, they share a row.
    */
   readonly #branches = new Map<number, Branch>()
 
@@ -46,7 +47,10 @@ export class PathTallies {
     return this.#branches.size
   }
 
-  /** The tally for the path bytes[start, start + length). No string is made for a known path. */
+  /**
+   * Returns the tally for the path in bytes[start, start + length). A path that is already in the
+   * table isn't decoded into a string.
+   */
   of(bytes: Uint8Array, start: number, length: number): Tally {
     let branch = this.#root
     if (length === 0 || bytes[start] !== SLASH) return branch.below
@@ -72,7 +76,10 @@ export class PathTallies {
     return branch.own
   }
 
-  /** Returns rows that add up to the whole load. Call this only once. */
+  /**
+   * Returns rows that add up to the whole load. Don't call this twice, because it changes the
+   * tallies.
+   */
   rows(seconds: number): readonly PathRates[] {
     const all = [this.#root, ...this.#branches.values()]
     const sum = new Tally()
@@ -87,8 +94,8 @@ export class PathTallies {
         rows.push({ path, below, ...tally.per(seconds) })
       } else parent?.below.add(tally)
     }
-    // Go backwards, so that children are added to their parents first. Parents were created before
-    // their children.
+    // Go through `all` backwards, so that each child is handled before its parent. If a child gets
+    // no row of its own, its load must be added to its parent before the parent's row is made.
     for (const branch of all.reverse()) {
       place(branch, branch.own, false)
       place(branch, branch.below, true)

@@ -19,7 +19,7 @@ import { PathTallies } from './path-tallies.ts'
 import { pathsOf } from './request-paths.ts'
 import { Tally } from './tally.ts'
 
-/** A connection, as the ranking sees it. */
+/** The fields of a client connection that `Ranking` uses. */
 interface Client {
   readonly remote: { readonly address: string; readonly port: number }
   readonly sessionId: SessionId
@@ -27,8 +27,8 @@ interface Client {
 }
 
 /**
- * The most connections that are tracked. The load of further connections is counted under their
- * address. If there are too many addresses as well, the remaining addresses share one row.
+ * The maximum number of connections whose load is counted separately. The load of any further
+ * connection is counted under its IP address. Addresses beyond `ADDRESSES_MAX` share one row.
  */
 export const CONNECTIONS_MAX = 4096
 const ADDRESSES_MAX = 1024
@@ -45,7 +45,10 @@ const REQUEST_HEAD_BYTES = 12
 const NOTHING: MemberTop = { seconds: 0, clients: [], paths: [] }
 
 export class Ranking {
-  /** The counts of the current period, or undefined while no client is asking for them. */
+  /**
+   * The load that has been counted since `ask` last computed the rates. Undefined if `ask` hasn't
+   * been called recently.
+   */
   counts: Counts | undefined = undefined
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
@@ -60,7 +63,10 @@ export class Ranking {
     this.#timers = timers
   }
 
-  /** The rates since an earlier query. The first query only starts the counting. */
+  /**
+   * Returns the request rates of the latest measuring period, which lasts from one call to the
+   * next. The first call only starts the counting, and returns no rows.
+   */
   ask(): MemberTop {
     const nowMs = this.#clock.monotonicMs()
     const { counts } = this
@@ -83,7 +89,7 @@ export class Ranking {
   }
 }
 
-/** The load of one period. */
+/** The load that is counted during one measuring period, by client and by path. */
 export class Counts {
   readonly beganMs: number
   readonly paths: PathTallies = new PathTallies()
@@ -95,7 +101,8 @@ export class Counts {
   }
 
   /**
-   * Counts a request with the record bytes[start, end). Each part of a multi counts for its path.
+   * Counts a request whose body is bytes[start, end). Each operation in a multi is counted under
+   * its own path.
    */
   request(
     client: Client,
@@ -125,7 +132,7 @@ export class Counts {
     }
   }
 
-  /** Counts a notification, whose frame includes the length field. */
+  /** Counts a watch notification. `frame` must start with the length field. */
   event(client: Client, frame: Uint8Array, length: number): void {
     const path = this.paths.of(frame, EVENT_PATH_AT + 4, intAt(frame, EVENT_PATH_AT))
     const own = this.#of(client)
@@ -139,8 +146,8 @@ export class Counts {
   top(seconds: number): MemberTop {
     const tallies: [Client | string, Tally][] = []
     for (const [client, tally] of this.#connections) {
-      // Count the load of closed connections under their address. If an address opens thousands of
-      // short connections, each one is too small to appear in the ranking, but their total does
+      // Count the load of a closed connection under its IP address. A client may open thousands of
+      // short connections. Each of them is too small to appear in the ranking, but their total can
       // appear.
       if (client.isOpen) tallies.push([client, tally])
       else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
@@ -169,8 +176,8 @@ export class Counts {
   }
 
   /**
-   * Returns the tally of an address. `more` is how many addresses beyond `ADDRESSES_MAX` may get
-   * their own tally.
+   * Returns the counters for the client's IP address. Once `ADDRESSES_MAX + more` addresses have
+   * their own counters, all further addresses share one set of counters.
    */
   #ofAddress({ remote: { address } }: Client, more: number): Tally {
     const addresses = this.#addresses

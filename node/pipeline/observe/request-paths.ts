@@ -1,19 +1,25 @@
-/** Finds the paths in the record of any request, without creating its values. */
+/** Finds the znode paths in any kind of request, without decoding the request into objects. */
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 
-/** A path of a request: bytes[start, start + length). */
+/** A path in a request. It is located at bytes[start, start + length). */
 export interface Mention {
   readonly start: number
   readonly length: number
-  /** The bytes of the request that belong to the path. */
+  /**
+   * The size in bytes of the part of the request that concerns this path, including any data and
+   * ACL.
+   */
   readonly sizeBytes: number
   readonly setsWatch: boolean
 }
 
 const reader = new Reader(undefined, 2 ** 31 - 1)
 
-/** The paths in the record bytes[start, end), as far as it can be read. */
+/**
+ * Returns the paths in the request at bytes[start, end). If the request is malformed, returns the
+ * paths that were found before the error.
+ */
 export function pathsOf(type: number, bytes: Uint8Array, start: number, end: number): Mention[] {
   const found: Mention[] = []
   reader.reset(bytes, start, end)

@@ -12,15 +12,18 @@ export type Stage = 'queue' | 'execution' | 'order' | 'log' | 'quorum' | 'leader
 type Role = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
 /**
- * The time that a request spent in the queue and in its checks, before it began to wait for the
- * ensemble or for the earlier requests of its connection.
+ * How long a request spent in the queue, and how long the member took to check it. Both times end
+ * before the request starts to wait for the ensemble, or for earlier requests on its connection.
  */
 interface Before {
   readonly queue: number
   readonly execution: number
 }
 
-/** What a write or a sync waits for, by the role of the member. */
+/**
+ * Maps a member's role to the stage that the log names when a write or a sync has waited long for
+ * the disk or for other members.
+ */
 export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
   standalone: 'log',
   leader: 'quorum',
@@ -30,14 +33,16 @@ export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
 
 const NO_TIME: Before = { queue: 0, execution: 0 }
 /**
- * Two kinds of time are remembered only if they reach this share of the threshold for slow
- * requests: a request's total time in the queue and in its checks, and the duration of a write to
- * the transaction log.
+ * Two kinds of durations are recorded only if they reach this fraction of the threshold for slow
+ * requests. One is the time that a request spends being queued and checked. The other is the
+ * duration of a write to the transaction log.
  */
 const NOTABLE_PART: number = 1 / 10
 /**
- * The limit of log lines per stage in each period. A single stall makes thousands of requests slow.
- * Each stage has its own limit, so that their lines can't crowd out the line that shows the cause.
+ * The maximum number of slow requests that are logged per stage in each `PERIOD_MS`. One request
+ * that stalls the member can make thousands of others slow. Each stage has its own limit, so that
+ * the lines about the delayed requests can't crowd out the line about the request that caused the
+ * stall.
  */
 export const LINES_PER_STAGE = 5
 const PERIOD_MS = 10_000
@@ -49,12 +54,17 @@ const NAMES = new Map<number, string>(Object.entries(OpCode).map(([name, code]) 
 export class SlowRequests {
   /** The threshold for a slow request. If it is infinite, nothing is logged. */
   readonly thresholdMs: number
-  /** Callers needn't call `taken` for a request that took less than this. */
+  /**
+   * If queueing and checking a request took less than this in total, callers need not record the
+   * times with `taken`.
+   */
   readonly notableMs: number
   readonly #clock: Clock
   readonly #log: Log
   /**
-   * The times that `taken` has recorded, keyed by the request or by the frame of a deferred read.
+   * The queueing and checking times that the method `taken` has recorded. The key is the request
+   * object for a write. For a sync, or a request that waits behind an earlier write, the key is the
+   * request's bytes.
    */
   readonly #before = new WeakMap<object, Before>()
   #notedAtMs: number = Number.NEGATIVE_INFINITY
@@ -76,7 +86,10 @@ export class SlowRequests {
     this.#logWrite = { endedAtMs: this.#clock.monotonicMs(), durationMs }
   }
 
-  /** Records how long a request spent in the queue and in its checks, before it went in flight. */
+  /**
+   * Records how long a request spent in the queue, and how long the member then took to check it.
+   * The methods `read` and `written` use these times if the request turns out to be slow.
+   */
   taken(request: Waiting, queue: number, execution: number): void {
     if (request.waits === 'answer') return
     const isRead = request.waits === 'turn' || request.waits === 'sync'
@@ -85,8 +98,8 @@ export class SlowRequests {
   }
 
   /**
-   * Logs a read whose `totalMs` has reached the threshold. Its record is bytes[start, end).
-   * `waited` is the stage in which it waited before it was executed.
+   * Logs a read whose `totalMs` has reached the threshold. bytes[start, end) holds the serialised
+   * request. `waited` is the stage in which the read waited before it was executed.
    */
   read(
     connection: Connection,
@@ -102,15 +115,19 @@ export class SlowRequests {
     this.#write(connection, type, stages, () => ({ path: firstPath(type, bytes, start, end) }))
   }
 
-  /** A quick check that rules out most writes without reading the clock. See `written`. */
+  /**
+   * Checks cheaply whether a write may have been slow. This rules out most writes without reading
+   * the clock. `written` does the exact check.
+   */
   mayBeSlow({ type, receivedAtMs }: WriteRequest | ForwardedWrite, committedMs: number): boolean {
     const mayApplyLong = type === OpCode.multi || type === OpCode.closeSession
     return committedMs >= this.notableMs || mayApplyLong || receivedAtMs <= this.#notedAtMs
   }
 
   /**
-   * Logs a write if it was slow. `committedMs` is the time from the `Pipeline.turn` that accepted
-   * the write to the one that sends its reply.
+   * Logs a write if it was slow. `committedMs` is the time from accepting the write to sending its
+   * reply. Both moments are taken from the clock reading of the `Pipeline.turn` call in which they
+   * occur.
    */
   written(
     connection: Connection,
@@ -173,8 +190,9 @@ interface Facts {
 }
 
 /**
- * Describes a write for the log. The member that prepared the write keeps only its transaction. A
- * failed write's transaction has no path, so the path is then unknown.
+ * Returns the path and the error of a write, for the log message. If this member prepared the
+ * write, it has kept only the resulting transaction. The transaction of a failed write has no path,
+ * so the path is then unknown.
  */
 function factsOf(request: WriteRequest | ForwardedWrite): Facts {
   const { type, bytes } = request

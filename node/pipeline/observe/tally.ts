@@ -1,6 +1,6 @@
 import { FIGURES, type Rates } from '../../../lib/wire/top.ts'
 
-/** The load of a client or a path so far. */
+/** Adds up the load that a client or a path has caused so far. */
 export class Tally implements Rates {
   requests = 0
   writes = 0

@@ -16,8 +16,8 @@ import {
 export const NO_REQUEST = 'no request within the session timeout'
 export const NO_DATA = 'no data within the session timeout'
 /**
- * The most notes about client connections that one ping reply carries. The remaining notes are sent
- * with later ping replies.
+ * The maximum number of notes about client connections in one ping reply. The remaining notes are
+ * sent with later ping replies.
  */
 const REPORT_MAX = 500
 /**
@@ -66,8 +66,9 @@ export class Whereabouts {
   }
 
   /**
-   * Called when the role changes. Forgets ended sessions. A learner will report all of its own
-   * sessions again, because a new leader knows nothing about them yet.
+   * Called when this member's role changes. Forgets the sessions that have ended. If the member is
+   * now a learner, it will report all of its own sessions again, because a new leader knows nothing
+   * about them yet.
    */
   onRole(isLearner: boolean, attached: Iterable<SessionId>): void {
     for (const [session, sighting] of this.#sightings) {
@@ -89,8 +90,9 @@ export class Whereabouts {
   }
 
   /**
-   * Records how a session's connection has ended. `isServing` means that this member has a leader,
-   * and its lease isn't overdue.
+   * Records how a session's connection has ended. `isServing` is true if this member has a leader
+   * and isn't overdue in renewing its lease with that leader. Otherwise the member, not the client,
+   * is recorded as the cause.
    */
   onClosed(
     session: SessionId,
@@ -120,10 +122,7 @@ export class Whereabouts {
     }
   }
 
-  /**
-   * Called when the link to a member is lost, so that the member can no longer report on its
-   * clients.
-   */
+  /** Called when the link to a member is lost. That member can no longer report on its clients. */
   onLinkLost(link: number): void {
     for (const [session, sighting] of this.#sightings) {
       if (sighting.link === link) this.#lose(session, sighting)
@@ -144,7 +143,10 @@ export class Whereabouts {
     return { ...open, member: me, cause: 'silent', reason: '' }
   }
 
-  /** Takes the notes that the leader doesn't have yet, for the answer to a ping. */
+  /**
+   * Returns the notes about client connections that the leader doesn't have yet, and marks them as
+   * reported. The caller sends them in a ping reply.
+   */
   takeReport(): readonly ClientNote[] {
     const notes: ClientNote[] = []
     const nowMs = this.#options.clock.monotonicMs()
@@ -159,9 +161,9 @@ export class Whereabouts {
   }
 
   /**
-   * Stores what is known about a session's connection, unless the session has a newer connection on
-   * another member. A member may report a connection long after the client has moved to another
-   * member.
+   * Stores what is known about a session's connection. It does nothing if the session is known to
+   * have a newer connection on another member. That can happen because a member's report may arrive
+   * long after the client has moved away.
    */
   #keep(session: SessionId, sighting: Sighting): void {
     const known = this.#sightings.get(session)

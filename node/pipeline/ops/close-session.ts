@@ -1,4 +1,7 @@
-/** closeSession (-11), requested by a client or by expiry: client.md "Rules of each operation". */
+/**
+ * The operation closeSession (-11), which runs when a client closes its session or when the session
+ * expires (client.md "Rules of each operation").
+ */
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { fromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
@@ -28,10 +31,16 @@ export const deleteEphemerals: Preparation<readonly [SessionId, most: number], M
   },
 }
 
-/** The size of the type and the two lengths that precede a path in a multi. */
+/**
+ * The bytes that precede each path in a multi transaction: the operation's type and two length
+ * fields.
+ */
 const PART_BYTES = 12
 
-/** Marks the session as closing, and deletes the ephemeral znodes that it owns or will own. */
+/**
+ * Marks the session as closing, and deletes its ephemeral znodes, including those that pending
+ * writes will create.
+ */
 function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn | ErrorCode {
   const { config, tracker } = checks
   const session = tracker.get(sessionId)
@@ -60,10 +69,11 @@ function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: strin
 }
 
 /**
- * Whether the list of paths must be left out of a closeSession transaction. Apache's members cannot
+ * Checks whether the list of paths is too long for a closeSession transaction. Apache members can't
  * read a transaction that exceeds the size limit for requests, whether it comes from the leader or
- * from a log. Without the list they delete the session's znodes themselves, with the same result.
- * The limit is divided by three, because a character takes up to three bytes.
+ * from a log. The list can safely be left out, because the members then find and delete the
+ * session's znodes themselves. The limit is divided by three, because a character takes up to three
+ * bytes.
  */
 function isTooLong(paths: readonly string[], maxBytes: number): boolean {
   let length = 0

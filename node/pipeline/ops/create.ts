@@ -146,13 +146,16 @@ function prepare(
   return txn
 }
 
-/** Checks the flags, extended types and the TTL, in this order. */
+/**
+ * Validates the create mode. The checks run in this order: the flags must be valid, a TTL mode
+ * needs `extendedTypesEnabled`, and the TTL must be in range.
+ */
 function checkMode(checks: WriteChecks, request: CreateRequest): ErrorCode {
   const { flags, ttlMs } = request
   if (!isCreateMode(flags)) return ErrorCode.badArguments
   if (!isTtlMode(flags)) {
-    // Refuse createTTL without a TTL mode, because its transaction would crash an Apache member
-    // that replays it.
+    // Refuse a createTTL request whose flags aren't a TTL mode. The resulting transaction would
+    // crash an Apache member that replays it.
     const fits = request.type !== OpCode.createTtl && ttlMs < 0
     return fits ? ErrorCode.ok : ErrorCode.badArguments
   }

@@ -1,6 +1,6 @@
 /**
- * delete (2), and deleteContainer (20), which only the reaper requests: client.md "Rules of each
- * operation".
+ * delete (2) and deleteContainer (20): client.md "Rules of each operation". Only the server's
+ * `Reaper`, which cleans up container and TTL znodes, requests deleteContainer.
  *
  *   path; int version
  */

@@ -1,6 +1,6 @@
 /**
- * multiRead (22): client.md "Multi operations". Each operation succeeds or fails alone; no watch is
- * set.
+ * The operation multiRead, opcode 22 (client.md "Multi operations"). Each of its reads succeeds or
+ * fails independently, and none of them sets a watch.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
@@ -15,7 +15,10 @@ import { writeErrorResult, writeMultiEnd, writeMultiHeader } from './multi.ts'
 import type { ReadHandler } from './operation.ts'
 import { writeChildren, writeValue } from './reads.ts'
 
-/** The size limit of a reply, because one request can name the same large value many times. */
+/**
+ * The maximum size of a reply. A limit is needed because one small request can ask for the same
+ * large value many times.
+ */
 const REPLY_MAX_BYTES: number = 64 << 20
 const MULTI_HEADER_BYTES = 9
 
@@ -43,8 +46,9 @@ export const multiRead: ReadHandler = ({ tree }, connection, reader, out) => {
 type Rights = Pick<Connection, 'mayRead'>
 
 /**
- * Returns the size of the reply, but stops counting once the size exceeds `mostBytes`. The reader's
- * position doesn't change. The operations that were looked up are added to `parts`.
+ * Returns the size of the reply to a multiRead, but stops counting once the size exceeds
+ * `mostBytes`. The reader's position doesn't change. Each operation is added to `parts` with the
+ * znode that it refers to.
  */
 export function multiReadBytes(
   tree: DataTree,

@@ -35,7 +35,7 @@ interface Part {
 
 const createPart: PartOperation<CreateRequest> = { ...create, read: readCreatePart }
 
-/** What a multi may contain. */
+/** The operations that a multi may contain. */
 const PARTS: ReadonlyMap<number, PartOperation> = new Map<number, PartOperation>([
   [OpCode.create, createPart],
   [OpCode.create2, createPart],
@@ -47,8 +47,9 @@ const PARTS: ReadonlyMap<number, PartOperation> = new Map<number, PartOperation>
 ])
 
 /**
- * Reads the sub-requests. Throws JuteError if the whole request must fail with error -5. It throws
- * NoTransaction in the cases where Apache fails without creating a transaction.
+ * Reads the sub-requests of a multi. Throws JuteError if the whole request must fail with error -5
+ * (marshalling error). In the cases where Apache doesn't create a transaction for that failure, the
+ * error is the subclass NoTransaction.
  */
 function read(reader: Reader): Part[] {
   const parts: Part[] = []
@@ -120,14 +121,14 @@ function prepare(
     const txn = failed
       ? ErrorCode.runtimeInconsistency
       : part.operation.prepare(checks, requester, part.request)
-    // An unexpected null fails the whole request, not only its part.
+    // A marshalling error, such as a null path, fails the whole multi and not just this operation.
     if (txn === ErrorCode.marshallingError) return txn
     if (typeof txn === 'number') failed = true
     if (typeof txn !== 'number' && 'acl' in txn && txn.acl !== OPEN_ACL) {
       if (txn.acl !== lastAcl) lastAclBytes = aclBytes(txn.acl)
       lastAcl = txn.acl
-      // Limit the total size of the ACLs, because `auth` expands to all of the client's ids in each
-      // part.
+      // Limit the total size of the multi's ACLs. They can be much larger than in the request,
+      // because each entry with the scheme `auth` is replaced by all of the client's ids.
       listBytes += lastAclBytes
       if (listBytes > checks.config.limits.maxBufferBytes) return ErrorCode.marshallingError
     }
@@ -154,8 +155,9 @@ function isFailure(part: SingleTxn): part is ErrorTxn {
 }
 
 /**
- * Returns the error transaction that replaces `body` when the tree may not grow. In a multi, the
- * error is reported for the first operation that can add data.
+ * Returns an error transaction to use instead of `body`, for a write that is refused because the
+ * tree must not grow any further. In a multi, the error is reported for the first operation that
+ * can add data.
  */
 export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
   const error: ErrorTxn = { type: OpCode.error, err }

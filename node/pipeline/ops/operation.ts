@@ -20,20 +20,26 @@ export type ReadHandler = (
 
 export interface ReadOperation {
   /**
-   * How the request is routed. A `sync` is a plain read on a standalone server, but must ask the
-   * ensemble elsewhere.
+   * How the request is routed. On a standalone server, a `sync` is a plain read. In an ensemble, it
+   * has to go through the leader.
    */
   readonly route: 'read' | 'sync'
   /** The operation's name, as `cons` prints it. */
   readonly name: string
-  /** True if its cost grows with the tree or with the request. */
+  /** True if the operation's cost grows with the size of the tree or of the request. */
   readonly mayTakeLong: boolean
-  /** False if the reply is only a header. Any events are sent before it. */
+  /**
+   * False if the reply consists only of a header. If an operation without a reply body triggers
+   * watch events, the events are sent before the reply.
+   */
   readonly hasBody: boolean
   readonly run: ReadHandler
 }
 
-/** A write: `Request` is its record, `Body` its transaction. */
+/**
+ * A write operation. `Request` is the type of its parsed request, and `Body` is the type of its
+ * transaction.
+ */
 export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBody>
   extends Preparation<Request, Body> {
   readonly route: 'write'
@@ -60,8 +66,9 @@ export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBod
 
 export interface Preparation<Request = unknown, Body extends TxnBody = TxnBody> {
   /**
-   * Checks the request against the tree and all pending changes, and adds its own changes to them.
-   * Returns the transaction, or the error that refuses the request.
+   * Checks the request against the tree and the pending changes of earlier requests. If the request
+   * is valid, adds its changes to the pending ones and returns the transaction. Otherwise returns
+   * the error code.
    */
   prepare(checks: WriteChecks, requester: Requester, request: Request): Body | ErrorCode
 }
@@ -74,7 +81,9 @@ export type PartOperation<Request = unknown> = Pick<
 
 export interface NeededRight {
   readonly path: string | null
-  /** The permission. `create` and `delete` are checked on the parent. */
+  /**
+   * The required permission. The permissions `create` and `delete` are checked on the parent znode.
+   */
   readonly perm: number
   /** An ACL in the request, which must be valid. */
   readonly acl?: readonly RawAcl[] | null
@@ -84,9 +93,9 @@ type AuditDetails = Pick<AuditEvent, 'znode' | 'znodeType' | 'acl'>
 
 export interface OtherOperation {
   /**
-   * How the request is routed. With `close`, the connection is closed without a reply. With
-   * `unknown`, clients can't send the operation on its own, so they get error -6 and are
-   * disconnected.
+   * How the request is routed. With `close`, the connection is closed without a reply. `unknown`
+   * marks an operation that clients may not send as a request by itself. A client that does so gets
+   * error -6 (unimplemented) and is disconnected.
    */
   readonly route: 'auth' | 'sasl' | 'close' | 'unknown'
   readonly name: string

@@ -1,7 +1,8 @@
 /**
- * exists (3), getData (4), getACL (6), getChildren (8), getChildren2 (12), getAllChildrenNumber
- * (104), getEphemerals (103), sync (9), ping (11), whoAmI (107): client.md "Rules of each
- * operation". Paths are looked up as bytes, in place.
+ * Handles exists (3), getData (4), getACL (6), getChildren (8), getChildren2 (12),
+ * getAllChildrenNumber (104), getEphemerals (103), sync (9), ping (11) and whoAmI (107). See
+ * client.md "Rules of each operation". Paths are looked up directly from the request's bytes,
+ * without being decoded.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { Perms } from '../../../lib/wire/opcodes.ts'
@@ -27,7 +28,8 @@ import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
 import type { ReadHandler } from './operation.ts'
 
 /**
- * How much of a list of names is written at once. The rest follows when the client is ready for it.
+ * The maximum number of bytes of a list of names that are written to a reply at once. The rest is
+ * sent when the client is ready for it.
  */
 const LIST_MAX_BYTES = 500_000
 
@@ -35,16 +37,16 @@ const requested = new EncodedPath()
 
 /**
  * Returns how many bytes of a list of names are copied into the reply at once. The remaining names
- * are streamed through a `Listing`. A `Listing` needs one bit for each znode in the tree, so it
- * saves memory only for lists that are larger than those bits.
+ * are streamed through a `Listing`. A `Listing` needs a bitmap with one bit for each znode in the
+ * tree. So streaming saves memory only if the list is larger than that bitmap.
  */
 function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
 /**
- * Whether a value or list is copied into the reply, which is the case if it is short and the
- * connection has room for it. Otherwise it is streamed.
+ * Checks whether a value or a list of names is copied into the reply instead of being streamed. A
+ * short one is always copied. A medium-sized one is copied if the connection has room for it.
  */
 function isCopied(output: Connection['output'], length: number): boolean {
   return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)
@@ -78,7 +80,10 @@ export function writeChildren(
   else output.insert(new SharedStream(shared))
 }
 
-/** Sets a one-shot watch, or returns the error that refuses the whole read. */
+/**
+ * Sets a one-shot watch. If the watch is refused, returns the error with which the whole read
+ * fails.
+ */
 function watch(
   { watches }: Database,
   table: 'data' | 'child',
@@ -115,8 +120,8 @@ export const exists: ReadHandler = (database, connection, reader, out) => {
 }
 
 /**
- * Finds the znode whose value or children a request asks for, and sets the watch if it wants one. A
- * negative result is the ErrorCode of a refusal.
+ * Finds the znode whose value or children a request asks for, and sets a watch if the request has
+ * the watch flag. Returns the znode's id, or a negative ErrorCode if the request is refused.
  */
 function askedFor(
   database: Database,

@@ -1,5 +1,6 @@
 /**
- * setACL (7): client.md "Rules of each operation".
+ * The operation setACL (7), which is described in client.md "Rules of each operation". Its request
+ * has these fields:
  *
  *   path; vector<ACL> acl; int version
  */

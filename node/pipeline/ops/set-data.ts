@@ -12,8 +12,8 @@ import type { Requester, WriteChecks } from '../write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
 /**
- * The operation setData. Its record has the expected version in a request, and the resulting one in
- * a transaction.
+ * The setData operation. Requests and transactions use the same record type. Its version is the
+ * expected version in a request, and the znode's new version in a transaction.
  */
 export const setData: WriteOperation<SetDataRecord, SetDataRecord> = {
   route: 'write',

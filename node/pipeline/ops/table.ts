@@ -1,6 +1,6 @@
 /**
- * The table of all operations of the protocol. Read this file first. To add one, add its file and a
- * line here.
+ * The table of all operations of the client protocol. Start here when you read this folder. To add
+ * an operation, create a file for it and add a line to this table.
  */
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { closeSession } from './close-session.ts'
@@ -86,7 +86,10 @@ export function operationOf(type: number): Operation | undefined {
   return BY_CODE[type - LOWEST]
 }
 
-/** Short name in the answer to `cons`, as Apache prints it; `NA` before the first request. */
+/**
+ * Returns the short name that Apache prints for an operation in the answer to `cons`. The name is
+ * `NA` if the connection hasn't sent a request yet.
+ */
 export function operationName(type: number | undefined): string {
   return (type === undefined ? undefined : OPERATIONS.get(type)?.name) ?? 'NA'
 }

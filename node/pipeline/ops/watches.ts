@@ -57,7 +57,10 @@ function add(
 
 const ALL = WatchMode.standard | WatchMode.persistent | WatchMode.recursive
 
-/** For each watcher type, its modes in the data table and in the child table. */
+/**
+ * Maps each watcher type to the watch modes that it covers in the table of data watches and in the
+ * table of child watches.
+ */
 const MODES = new Map<number, { readonly data: number; readonly child: number }>([
   [WatcherType.children, { data: 0, child: WatchMode.standard }],
   [WatcherType.data, { data: WatchMode.standard, child: 0 }],
@@ -98,7 +101,7 @@ function checkOrRemove(
 interface WatchList {
   readonly wanted: WantedWatch
   readonly mode: number
-  /** Whether a confined user may have this watch. */
+  /** Checks whether a user who is restricted to certain subtrees may watch a path in this list. */
   readonly may: typeof mayRead
   /**
    * Returns the event that the client has missed since the zxid `since`, if any. Persistent watches
@@ -141,8 +144,8 @@ export const setWatches2: ReadHandler = (database, connection, reader) => {
 }
 
 /**
- * Restores watches. It reads the whole request before it changes anything, so a truncated request
- * has no effect.
+ * Restores a client's watches after a reconnect. The whole request is read before anything is
+ * changed, so a truncated request has no effect.
  */
 function rearm(
   database: Database,
@@ -161,8 +164,8 @@ function rearm(
       const length = reader.range()
       const path = requested.ofRange(reader.view, reader.rangeStart, length)
       const node = missed === undefined ? NOT_FOUND : tree.find(path)
-      // Repair malformed UTF-8 only if the path wasn't found. A path that was found needs no
-      // repair, because the path of an existing znode is always well-formed and never contains the
+      // Replace malformed UTF-8 in the path, but only if no znode was found. If a znode was found,
+      // the path is already well-formed: a znode's path never contains malformed UTF-8 or the
       // replacement character.
       if (node === NOT_FOUND) path.repair()
       if (subtrees !== undefined && !may(subtrees, path.text)) continue
@@ -187,7 +190,10 @@ function skipPaths(reader: Reader): boolean {
   return count >= 0
 }
 
-/** The zxid in the events that a client has missed while it was disconnected. */
+/**
+ * The zxid that is put into the notification of an event that the client missed while it was
+ * disconnected.
+ */
 const CATCH_UP = -1n
 const frame = new Writer()
 

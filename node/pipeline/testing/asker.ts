@@ -23,7 +23,7 @@ export interface Asked {
   readonly watch: boolean
 }
 
-/** A client that sends random requests, and a record of them. */
+/** A client that sends random requests and remembers what it has sent. */
 export class Asker {
   readonly client: TestClient
   readonly asked: Asked[] = []
@@ -105,8 +105,8 @@ function multiParts(random: TestRandom): proto.MultiOp[] {
 }
 
 /**
- * Checks that an event precedes every reply that reflects its cause, and that zxids never decrease
- * (client.md "Reply order").
+ * Checks that zxids never decrease, and that each watch event arrives before any reply that shows
+ * the change behind that event (client.md "Reply order").
  */
 export function checkMonotonic(received: readonly Received[]): void {
   let newest = 0n

@@ -43,12 +43,13 @@ export class TestClient implements Transport {
   /** If false, output stays in the member's queue until `drain` is called. */
   isReading = true
   receivedBytes = 0
-  /** Pretends that this many more bytes wait in the member's queue. */
+  /** Extra bytes that this client pretends are waiting in the member's output queue. */
   otherQueuedBytes = 0
   #isConnecting = false
   /**
-   * The output that the member's side of the socket still holds, each with a copy that was made
-   * when it was sent.
+   * The output that this client hasn't read yet. `held` is the member's own buffer, and `bytes` is
+   * a copy from the time of sending. Comparing them shows whether the member has changed the buffer
+   * too early.
    */
   #queued: { readonly held: Uint8Array; readonly bytes: Uint8Array }[] = []
   #takenOfFirst = 0
@@ -91,7 +92,7 @@ export class TestClient implements Transport {
     if (!this.isEnded) this.member.pipeline.receive(this.connection, bytes)
   }
 
-  /** A frame with its length in front. */
+  /** Returns a length-prefixed frame with the content that `write` produces. */
   frameOf(write: (writer: Writer) => unknown): Uint8Array {
     const writer = new Writer()
     const mark = writer.beginFrame()
@@ -106,7 +107,7 @@ export class TestClient implements Transport {
     this.push(this.connectFrame(fields))
   }
 
-  /** The next frame received is a ConnectResponse. */
+  /** Makes this client read the next frame that it receives as a ConnectResponse. */
   expectSession(): void {
     this.#isConnecting = true
   }
@@ -152,7 +153,7 @@ export class TestClient implements Transport {
     )
   }
 
-  /** exists, getData, getChildren, getChildren2. */
+  /** Sends an exists, getData, getChildren or getChildren2 request, and returns its xid. */
   read(type: number, path: string, watch: boolean = false): number {
     return this.ask(type, writer => proto.pathWatch.write(writer, { path, watch }))
   }
@@ -233,8 +234,8 @@ export class TestClient implements Transport {
     this.session = sessionId(id)
     this.timeoutMs = timeOut
     const { database, pipeline } = this.member
-    // The member may not know the session yet: a local session that becomes global may move here
-    // before this member has applied its createSession.
+    // The member may not know the session yet. While a local session is becoming global, it may
+    // move to this member before this member has applied the createSession transaction.
     const mayBeLocal = pipeline.config.sessions.localEnabled || pipeline.config.client.tlsRequired
     const isKnown = id === 0n || mayBeLocal || database.sessions.has(this.session)
     invariant(isKnown, 'a session is told of when its transaction is applied')
@@ -257,8 +258,8 @@ export class TestClient implements Transport {
 }
 
 /**
- * Handles bytes from a member. Invalid bytes fail an invariant. If the JuteError propagated, the
- * member would blame the client for it.
+ * Handles bytes from a member. If they are invalid, this fails an invariant instead of letting the
+ * JuteError propagate. The member would catch a JuteError and blame the client for it.
  */
 export function take(answers: AnswerFrames, bytes: Uint8Array): void {
   try {
@@ -270,8 +271,8 @@ export function take(answers: AnswerFrames, bytes: Uint8Array): void {
 }
 
 /**
- * Decodes bytes in pieces, because a string that grows by single characters keeps an object for
- * each.
+ * Decodes bytes as Latin-1, 4096 at a time. If characters were appended one by one, the string
+ * would keep a separate object for each character.
  */
 function latin1(bytes: Uint8Array): string {
   let text = ''

@@ -1,6 +1,7 @@
 /**
- * A leader and learners. Links deliver in order, when the test says so. Consensus is a queue
- * here: the leader's proposals are committed oldest first.
+ * A test ensemble with a leader and learners. Each link delivers its packets in order, but only
+ * when the test asks it to. A simple queue replaces consensus: the leader's proposals are committed
+ * oldest first.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
@@ -15,7 +16,10 @@ import type { WriteRequest } from '../request.ts'
 import { assume, loseRole, startServing, suspend } from '../role-change.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './member.ts'
 
-/** What a learner receives from its leader, in one queue as over one link. */
+/**
+ * A message from the leader to a learner. Commits and packets share one queue, so that they stay in
+ * order as on a real link.
+ */
 type ToLearner =
   | { readonly is: 'commit'; readonly entry: WriteRequest }
   | { readonly is: 'packet'; readonly packet: QuorumPacket }
@@ -38,7 +42,10 @@ export class TestEnsemble {
   #leading = 0
   readonly #toLearner: ToLearner[][] = []
   readonly #toLeader: ToLeader[][] = []
-  /** The id that the leader has for each learner's link; a new link has a new id. */
+  /**
+   * The ids under which the leader knows the links to its learners. A learner gets a new id
+   * whenever it reconnects.
+   */
   readonly #linkIds: number[] = []
   #nextLinkId = 100
   #syncs: OpenSync[] = []
@@ -115,8 +122,9 @@ export class TestEnsemble {
   }
 
   /**
-   * Confirms syncs once everything is committed that was proposed before them. Later proposals
-   * may be committed before that, because a quorum has to answer.
+   * Confirms each sync whose earlier proposals have all been committed. A test may commit later
+   * proposals before it calls this method. That is realistic, because a real leader confirms a sync
+   * only after a quorum has answered.
    */
   confirmSyncs(): void {
     const { database, pipeline } = this.leader
@@ -132,7 +140,7 @@ export class TestEnsemble {
     }
   }
 
-  /** A learner receives `count` packets from its link. */
+  /** Delivers the next `count` queued packets from the leader to a learner. */
   pump(link: number, count: number): void {
     const member = this.members[link]!
     const { pipeline } = member
@@ -189,8 +197,9 @@ export class TestEnsemble {
   }
 
   /**
-   * The leader hands over, perhaps to itself. Its proposals are committed everywhere. Requests of
-   * learners that it has not proposed are lost, and so are its answers.
+   * Makes the leader hand its role over to `to`, which may be the leader itself. All proposals are
+   * committed on every member. Forwarded requests that the leader hasn't proposed yet are lost. So
+   * are the leader's answers that are still in flight.
    */
   handOver(to: number = this.#leading): void {
     suspend(this.leader.pipeline)
@@ -199,8 +208,9 @@ export class TestEnsemble {
   }
 
   /**
-   * The leader loses its role. The next leader, perhaps the same member, has the first `kept` of
-   * the open proposals. The others are lost, and so is everything in flight.
+   * Makes the leader lose its role. `next` becomes the leader, and may be the same member. The
+   * first `kept` uncommitted proposals survive. The other proposals are lost, and so are the
+   * packets in flight.
    */
   killLeader(kept: number, next: number = this.#leading): void {
     this.#changeLeader(Math.min(kept, this.leader.undelivered), next)
@@ -231,7 +241,7 @@ export class TestEnsemble {
     }
   }
 
-  /** Everything in flight between leader and learner is lost, except for commits. */
+  /** Drops the packets in flight between the leader and a learner. Commits are still delivered. */
   #lose(link: number): void {
     const commits = this.#toLearner[link]!.filter(({ is }) => is === 'commit')
     this.#toLearner[link] = commits
@@ -252,7 +262,8 @@ export class TestEnsemble {
   }
 
   /**
-   * A learner reconnects to the same leader, which has received the first `taken` of its packets.
+   * Breaks a learner's link, and reconnects the learner to the same leader. The leader still
+   * receives the first `taken` packets that the learner had queued.
    */
   breakLink(link: number, taken: number): void {
     this.pumpLeader(link, taken)

@@ -2,12 +2,12 @@ import type { EventLoop } from '../../../lib/base/ports.ts'
 import { SLICE_MS } from '../fair-queue.ts'
 import { TestMember, type TestMemberSettings } from './member.ts'
 
-/** An event loop whose rounds end when the test says so. */
+/** An event loop that the test advances by hand, one iteration ("round") at a time. */
 export class TestLoop implements EventLoop {
-  /** CPU time that the test has let pass. */
+  /** The simulated CPU time that the test has added directly. */
   spentMs = 0
   accepted = 0
-  /** Further CPU time, derived from the work that has been done. */
+  /** Returns additional CPU time, which the test computes from the work done so far. */
   workMs: () => number = () => 0
   #due: (() => void)[] = []
 
@@ -44,7 +44,7 @@ export class TestLoop implements EventLoop {
   }
 }
 
-/** A member whose clients have to take turns. */
+/** A test member with simulated CPU time, so that its clients compete for time slices. */
 export class TimedMember extends TestMember {
   readonly loop: TestLoop
 
@@ -54,7 +54,10 @@ export class TimedMember extends TestMember {
     this.loop = loop
   }
 
-  /** From now on, each read that is answered and each write that is proposed takes this long. */
+  /**
+   * Sets the simulated CPU time of a request. From now on, answering a read or proposing a write
+   * takes `ms`.
+   */
   setCost(ms: number): void {
     this.loop.runUntilIdle()
     const count = (): number => this.pipeline.metrics.readlatency.count + this.log.entries.length
@@ -63,7 +66,7 @@ export class TimedMember extends TestMember {
     this.loop.workMs = () => (count() - before) * ms
   }
 
-  /** Until the round ends, all further work has to wait. */
+  /** Uses up the current time slice, so that all further work has to wait for `endRound`. */
   useUpSlice(): void {
     this.pipeline.queue.hasTime()
     this.loop.spentMs += SLICE_MS

@@ -1,7 +1,7 @@
 /**
- * A member without sockets and disk: the pipeline over a database. Its transactions become
- * durable when the test says so, and its clients keep what they receive. It checks that nothing
- * leaves the member before it is durable.
+ * A test member that has only the request pipeline and a database, without sockets or a disk. The
+ * test decides when transactions become durable. Test clients record everything that they receive.
+ * The member checks that it never reveals a change before that change is durable.
  */
 
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
@@ -41,7 +41,10 @@ const KEYS: Keys = {
 }
 const SERVERS = [1, 2, 3, 4, 5].map(id => `server.${id}=host${id}:2888:3888;2181`)
 
-/** For `java.security.auth.login.config`: a file with a user. */
+/**
+ * The path of a fake JAAS file that defines one user. Tests pass it as
+ * `java.security.auth.login.config`.
+ */
 export const JAAS_PATH = '/jaas.conf'
 const JAAS =
   'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };'
@@ -52,7 +55,7 @@ const JAAS =
  */
 const configs = new Map<string, Config>()
 
-/** The configuration with these keys; without `serverId` that of a standalone member. */
+/** Returns a configuration with these keys. If `serverId` is omitted, the member is standalone. */
 export function testConfig(keys: Keys = {}, serverId?: number): Config {
   const entries = Object.entries({ ...KEYS, ...keys }).map(
     ([name, value]) => [name, String(value)] as const,
@@ -80,7 +83,10 @@ export const NO_LOG: Log = {
   error: () => {},
 }
 
-/** A fake hash. Ids only have to differ if their credentials do. */
+/**
+ * A fake hash for digest authentication. Tests only need different credentials to give different
+ * ids.
+ */
 const COUNTING_HASH: Hash = {
   digest: (_algorithm, bytes) => {
     let sum = 7
@@ -117,10 +123,16 @@ class TestTimers {
   }
 }
 
-/** The proposals in bytes, and how many of them are durable. */
+/**
+ * An in-memory transaction log. It serializes and keeps each proposal, and counts how many have
+ * been flushed.
+ */
 class TestLog implements Proposals {
   readonly entries: WriteRequest[] = []
-  /** Only flushed entries are ever written. */
+  /**
+   * The number of entries that have been flushed. An entry can't become durable before it is
+   * flushed.
+   */
   flushedCount = 0
   #newest: Zxid
 
@@ -223,7 +235,10 @@ export class TestMember {
     return this.log.entries.length - this.durableCount
   }
 
-  /** Makes the next transactions durable, and delivers them together. */
+  /**
+   * Makes the next `count` transactions durable, and hands them to the pipeline as one committed
+   * batch.
+   */
   durable(count: number = this.undelivered): void {
     invariant(this.isFlushed, 'what a turn proposes is flushed at its end')
     const upTo = Math.min(this.log.entries.length, this.durableCount + count)
@@ -239,15 +254,15 @@ export class TestMember {
     while (this.undelivered > 0) this.durable()
   }
 
-  /** Time passes, and sessions expire. */
+  /** Advances the clock, and expires the sessions that have timed out. */
   advance(ms: number): void {
     this.clock.nowMs += ms
     expireSessions(this.pipeline)
   }
 
   /**
-   * Checks that a recovery from the log gives the tree that is served. Returns the number of
-   * entries.
+   * Checks that replaying the durable log entries rebuilds the tree that the member serves. Returns
+   * the number of entries replayed.
    */
   checkRecovery(): number {
     const again = new Database({ ...this.database.tree.options, hashSeed: 99 })

@@ -14,9 +14,11 @@ import { frozenClock, newDatabase, noCompression, promptTimers, settle, txnOf } 
 export const DIR = '/data/version-2'
 
 export interface Past {
-  /** Each transaction creates a znode, see `pathOf`. */
+  /**
+   * The zxids of the logged transactions. Each transaction creates the znode that `pathOf` names.
+   */
   readonly zxids: readonly Zxid[]
-  /** The log continues in a new file after each of these. */
+  /** A new log file is started after each of these zxids. */
   readonly rolls: readonly Zxid[]
   readonly snapshots: readonly Zxid[]
   /**
@@ -36,7 +38,8 @@ export function pathOf(id: Zxid): string {
 }
 
 /**
- * Logs 1..count in epoch 1, a new file after each of `rolls`, a snapshot at each of `snapshots`.
+ * Builds a member's disk with the transactions 1 to `count` in epoch 1. A new log file starts after
+ * each number in `rolls`, and a snapshot is taken at each number in `snapshots`.
  */
 export function member(
   count: number,
@@ -95,7 +98,7 @@ export async function memberWith(past: Past): Promise<MemoryDisk> {
   return disk
 }
 
-/** Loses power before the n-th change of a directory or of a file. */
+/** A disk that loses power after `changesLeft` more changes to files or directories. */
 class FragileDisk extends MemoryDisk {
   changesLeft = Number.MAX_SAFE_INTEGER
   override async writeFile(
@@ -140,8 +143,9 @@ class FragileDisk extends MemoryDisk {
 }
 
 /**
- * Runs `work` on a fresh copy of `source` again and again, and loses power one change later each
- * time. `check` sees what is left. Returns the number of power losses before `work` completed.
+ * Runs `work` repeatedly, each time on a fresh copy of `source`, and simulates a power loss. Each
+ * run allows one more change to the disk before the power fails. `check` is called with the disk
+ * after each power loss. Returns the number of runs that were interrupted before `work` completed.
  */
 export async function crashEverywhere(
   source: MemoryDisk,

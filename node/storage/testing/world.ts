@@ -106,7 +106,7 @@ export function createTxn(counter: number, path: string, data: Uint8Array | null
   )
 }
 
-/** Lets every promise that can resolve do so. */
+/** Waits for several rounds of microtasks, so that pending promise callbacks can run. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 20; i++) await Promise.resolve()
 }

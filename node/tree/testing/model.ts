@@ -1,6 +1,7 @@
 /**
- * A simple model of the database: znodes are objects in a Map, nothing is shared, nothing is
- * optimised. Also a source of transactions as a leader with this tree would make them.
+ * A simple model of the database, in which znodes are objects in a Map and nothing is shared or
+ * optimised. This file also generates random transactions that a leader with the model's tree could
+ * propose.
  */
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
 import { type SessionId, sessionId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
@@ -30,7 +31,10 @@ export interface ModelNode {
   /** How many children were ever created. */
   creations: number
   aversion: number
-  /** As stored: a session id, or the marker of a container or TTL znode. */
+  /**
+   * The ephemeralOwner as the tree stores it. It is a session id, or a special value that marks a
+   * container or TTL znode.
+   */
   readonly owner: bigint
 }
 
@@ -189,7 +193,7 @@ export class RandomTxns {
     this.#random = random
   }
 
-  /** The next transaction, which the model has applied when this returns. */
+  /** Generates the next transaction, applies it to the model, and returns it. */
   next(): Txn {
     const random = this.#random
     this.#zxid += BigInt(random.oneIn(20) ? random.between(1, 1000) : 1)
@@ -212,7 +216,10 @@ export class RandomTxns {
     return sessionId(this.#nextSession++)
   }
 
-  /** Prepared against a copy of the model, so that each part sees the parts before it. */
+  /**
+   * Generates a multi. Its operations are applied to a copy of the model one by one, so that each
+   * operation sees the effects of the earlier ones.
+   */
   #multi(clientId: SessionId): TxnBody {
     const random = this.#random
     const ahead = copyOf(this.#model)
@@ -297,7 +304,10 @@ export class RandomTxns {
     })
   }
 
-  /** Often a name that was used before, sometimes not ASCII, sometimes long. */
+  /**
+   * Returns a random znode name. It often repeats an earlier name, and is sometimes long or
+   * non-ASCII.
+   */
   #name(): string {
     const random = this.#random
     const base = random.pick(['a', 'b', 'c', 'ä€', 'node-', 'x'.repeat(random.between(1, 60))])

@@ -1,9 +1,9 @@
 /**
- * Decides what a learner does with its data when it meets its leader. It can build on its data,
- * replace the data with a snapshot, or refuse to join and leave the data untouched
- * (consensus.md "Wrong disks"). Usually it is enough to compare the terms of the two disks, which
- * are their ranges of transactions per epoch (`terms.ts`). Otherwise the learner compares the
- * checksum of one transaction, and examines the leader's snapshot.
+ * Decides what a learner does with its data when it connects to its leader. The learner can build
+ * on its data, replace the data with a snapshot, or refuse to join and leave the data untouched
+ * (consensus.md "Wrong disks"). Usually it is enough to compare which transactions the two disks
+ * have in each epoch (`terms.ts`). If that isn't enough, the learner compares the checksum of one
+ * transaction, and examines the leader's snapshot.
  */
 
 import { unreachable } from '../../../lib/base/invariant.ts'
@@ -74,9 +74,9 @@ export class DiskAdmission {
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
-    // The election preferred this leader because of what its disk holds, although its epoch and
-    // zxid are lower than ours. It would step down if we reported our newer history, so ask for a
-    // snapshot instead.
+    // This member's history is ahead of the leader's by epoch and zxid. But the leader's disk
+    // report may show that our history is obsolete, or lacks acknowledged writes. In that case, ask
+    // for a snapshot. If we reported our epoch and zxid instead, the leader would step down.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
       const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -86,10 +86,10 @@ export class DiskAdmission {
   }
 
   /**
-   * The ensemble id that the data will have after the synchronisation. If the leader has no id,
-   * this member can't be sure that its own id is still the ensemble's, so it no longer marks that
-   * id as final. It keeps the id as a provisional one, so that the next leader doesn't have to
-   * choose a new id.
+   * The ensemble id that this member will have after the synchronisation. If the leader has no id,
+   * this member can't be sure that its own id is still the ensemble's. It then marks its id as
+   * provisional instead of final. It keeps the id's value, so that the next leader doesn't have to
+   * choose a new one.
    */
   get ensembleId(): bigint {
     const { ensembleId } = this.#own
@@ -98,13 +98,16 @@ export class DiskAdmission {
     return this.#setAside === undefined ? proposedId(ensembleId) : NO_ID
   }
 
-  /** Whether the leader has an ensemble id. Only such a leader can make this member's id final. */
+  /**
+   * Whether the leader has an ensemble id. This member's own ensemble id can change from
+   * provisional to final only under a leader that has one.
+   */
   get hasLeaderId(): boolean {
     return (this.#leaderId ?? NO_ID) !== NO_ID
   }
 
   /**
-   * The most recent recovery (`zk recover`) that this member's history will include after the
+   * The latest recovery (`zk recover`) in the history that this member will have after the
    * synchronisation.
    */
   get recovery(): Recovery | undefined {
@@ -117,10 +120,11 @@ export class DiskAdmission {
   }
 
   /**
-   * Handles a leader whose epoch is lower than one that this member promised to another leader. If
-   * the leader has a quorum, this member joins it as an observer. It then serves clients, but its
-   * acks do not count until the next epoch, because the other leader may rely on its promise.
-   * Returns whether to continue on this link.
+   * Handles a leader whose epoch is lower than one that this member has accepted from another
+   * leader. By accepting that epoch, this member promised not to acknowledge proposals of older
+   * epochs, and the other leader may rely on the promise. So if the present leader has a quorum,
+   * this member joins it only as an observer. It serves clients, but its acks don't count until the
+   * next epoch. Returns whether to keep the link to the leader.
    */
   mayObserve(epoch: number): boolean {
     const { disk, isObserver, survey } = this.#core
@@ -130,8 +134,9 @@ export class DiskAdmission {
       return false
     }
     if (epoch < currentEpoch && resync === undefined) {
-      // This disk's epoch is higher than the leader's, although a quorum follows that leader. So no
-      // quorum of this ensemble can ever have entered the disk's epoch.
+      // A quorum follows this leader, yet this disk has a higher epoch than the leader. If a quorum
+      // of this ensemble had ever established that higher epoch, the leader's epoch would be higher
+      // still. So the disk's epoch was never established in this ensemble.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
       const isReported = survey.reports.has(Number(this.#decision.leader))
       const isOurs = isSameEnsemble(this.#own.ensembleId, this.#decision.ensembleId)
@@ -155,8 +160,9 @@ export class DiskAdmission {
     this.#leaderId = ensembleId
     this.#leader = leader
     if (leader !== undefined) this.#core.survey.hear(Number(this.#decision.leader), leader)
-    // If this member has asked for a snapshot, the zxid in the packet isn't a common point, because
-    // the member hasn't told the leader where its log really ends.
+    // The zxid in the packet is normally the last one that both histories share. But if this member
+    // has asked for a snapshot, it hasn't told the leader where its log really ends. In that case
+    // the zxid in the packet means nothing.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
     const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
     const { hasNoRecord } = this.#core.disk
@@ -197,9 +203,9 @@ export class DiskAdmission {
   }
 
   /**
-   * Whether the leader is an Apache member that was elected by different voters than this member's
-   * committed ones. If those voters result from reconfigs, that leader holds every acknowledged
-   * change.
+   * Whether the leader runs Apache and was elected by different voters than those in this member's
+   * committed configuration. If the voters were changed by a reconfig, the leader has every
+   * acknowledged change. Otherwise it may lack some.
    */
   get #isOfOtherVoters(): boolean {
     const { members, survey } = this.#core
@@ -209,17 +215,19 @@ export class DiskAdmission {
   /** Whether a snapshot may replace the local tree. */
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     const { ensembleId, last, terms, znodes } = this.#own
-    // The two trees may differ just because this member's log ends with transactions that the
-    // leader lacks. `isPrefix` rules that explanation out.
+    // `isHeld` means that the leader has this member's last write. A difference between the trees
+    // is then harmless if our log ends with extra transactions that the leader lacks. `isPrefix`
+    // means that no such extra transactions are known, so they can't explain a difference.
     const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
     const isHeld = holdsLastWrite(this.#leader, this.#own)
     if (znodes === 0 || (isHeld && !(continues === 'no' && isPrefix))) return true
     if (this.#isRecovered) return this.#object(DIFFERS, true)
     if (this.#isOfOtherVoters) {
       if (continues === 'behind') return this.#refuse(LACKS, false)
-      // Save a copy of the local data if the leader's voters don't come from a reconfig. We then
-      // have no proof that the leader has all our changes, because comparing the trees only checks
-      // a sample.
+      // The leader was elected by different voters than the ones we knew. If their configuration
+      // version (a zxid) has the counter 0, it doesn't come from a reconfig. Nothing then proves
+      // that the leader has all our changes, because we have compared only a sample of the two
+      // trees. So save a copy of the local data.
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
@@ -229,7 +237,7 @@ export class DiskAdmission {
       return this.#object(DIFFERS, true)
     }
     // The snapshot has none of our znodes. Either it is from another ensemble, or clients have
-    // deleted everything. Only the ensemble id shows which.
+    // deleted everything. Only the ensemble id can tell these cases apart.
     if (continues === 'unrelated' && !isOurs) {
       this.#setAside ??= 'the leader has none of the znodes here'
     } else if (continues === 'no' || continues === 'unclear') this.#setAside ??= DIFFERS
@@ -238,8 +246,8 @@ export class DiskAdmission {
   }
 
   /**
-   * If a DIFF or TRUNC would start from a transaction that the leader doesn't have, leaves the
-   * leader in order to ask for a snapshot. Returns whether it did so.
+   * Disconnects from the leader in order to ask for a snapshot, if a DIFF or TRUNC would start from
+   * a transaction that the leader doesn't have. Returns true if it has disconnected.
    */
   asksForSnapshot(): boolean {
     if (!this.#needsSnapshot || this.#core.disk.resync !== undefined) return false
@@ -249,9 +257,10 @@ export class DiskAdmission {
   }
 
   /**
-   * Called when the leader is about to replace the local history after `start`. An Apache leader
-   * sends no ANCESTRY packet, so `start` is our only way to notice that it lacks transactions that
-   * this member knows to be committed.
+   * Called when a synchronisation starts. The leader is about to replace everything in the local
+   * history after the zxid `start`. If `start` is lower than a zxid that this member knows to be
+   * committed, the leader lacks committed transactions. This check is only needed with an Apache
+   * leader, because other leaders describe their history beforehand in an ANCESTRY packet.
    */
   onStart(kind: SyncKind, start: Zxid): void {
     this.#isSnapshot = kind === 'snap'
@@ -268,8 +277,8 @@ export class DiskAdmission {
   }
 
   /**
-   * Adds the steps that record the new history on disk, after it has replaced the local one in
-   * memory.
+   * Adds the steps that record the leader's history on disk. Call this after that history has
+   * replaced the local one in memory.
    */
   addSteps(steps: Step[]): void {
     const { history } = this.#core
@@ -283,15 +292,16 @@ export class DiskAdmission {
   }
 
   /**
-   * Handles a local tree that differs from the leader's although the zxids match. A snapshot
-   * repairs that, at most once per epoch. If the digests still differ after the snapshot, the
-   * leader must be computing them differently, and another snapshot wouldn't help.
+   * Handles a local tree whose digest differs from the leader's although the zxids match. The
+   * member asks the leader for a snapshot to repair the tree, but at most once per epoch. If the
+   * digests still differ after the snapshot, the leader must be computing them differently, and
+   * another snapshot wouldn't help.
    */
   onWrongTree(epoch: number): void {
-    // If this member is elected before its tree is repaired, it must send snapshots to its Apache
-    // learners. So stop assuming that their disks match ours. A DIFF would leave Apache learners
-    // with a tree that differs from this member's, and they keep serving even when their digest
-    // differs.
+    // Stop assuming that the other members' disks match this one. Then, if this member becomes
+    // leader before its tree is repaired, it sends snapshots to its Apache learners. After a mere
+    // DIFF, their trees would differ from the leader's, and Apache keeps serving even if its digest
+    // is wrong.
     this.#core.survey.doubtDisk(undefined)
     const reason = 'the tree differs from that of the leader'
     if (!this.#core.disk.repairTree(epoch, reason)) return
@@ -300,16 +310,18 @@ export class DiskAdmission {
   }
 
   /**
-   * Called when the leader's history would drop acknowledged changes. Returns true only if an
-   * administrator or an oracle has allowed that. It also counts as allowed if a quorum of the
-   * committed voters follows an Apache leader, because `zk recover` can't be sent to such a leader.
+   * Called when following the leader would lose acknowledged changes. Returns true if that loss is
+   * allowed, and otherwise refuses the leader. An administrator (with `zk recover`) or an oracle
+   * can allow the loss. It is also allowed if the leader runs Apache and a quorum of the committed
+   * voters follows it, because `zk recover` can't be sent to an Apache leader.
    */
   #object(what: string, isDifferent: boolean): boolean {
     const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
-    // Check the epoch in the votes too. They name the leader's new epoch only once that leader is
-    // established, so a match shows that a quorum follows it.
+    // To be sure that a quorum follows the leader, also compare the epoch in the votes with the
+    // epoch that the leader has announced. Votes contain a leader's new epoch only after that
+    // leader is established.
     const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch) && !this.#isOfOtherVoters
     const isOverruled = this.#core.options.hasOracle || (this.#leader === undefined && isFollowed)
     if (!isRecovered && (hasForeignId || !isOverruled)) return this.#refuse(what, isDifferent)

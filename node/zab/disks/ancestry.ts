@@ -1,9 +1,9 @@
 /**
- * Checks whether the history of a learner is a prefix of its leader's. Zxids alone do not prove it:
- * an ensemble that was started afresh or restored from an old copy numbers its transactions as
- * before. So zkcluster members compare the checksum of one transaction before a DIFF or TRUNC
- * begins. Apache members send no checksum. With them, a difference is noticed only when the tree
- * doesn't match the digest in the next transaction.
+ * Checks whether a learner's history is a prefix of its leader's history. Zxids alone can't prove
+ * that, because an ensemble reuses zxids after it was started afresh or restored from an old
+ * backup. So zkcluster members compare the checksum of one transaction before a DIFF or TRUNC
+ * begins. Apache members send no checksum. With them, a difference is noticed only later, when the
+ * tree doesn't match the digest in the next transaction.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
@@ -13,9 +13,12 @@ import { areDifferentIds, isConfirmed } from './ensemble-id.ts'
 import { contains } from './terms.ts'
 import { acknowledgedOf, lacksAcknowledged } from './verdict.ts'
 
-/** The newest transaction of a leader that its learner may also have. */
+/** The newest transaction in the leader's history that the learner may also have. */
 export interface CommonPoint {
-  /** Its zxid, or UNUSED_ZXID if the leader's history doesn't reach back that far. */
+  /**
+   * The transaction's zxid, or UNUSED_ZXID if the leader's history doesn't reach back far enough to
+   * contain such a transaction.
+   */
   readonly zxid: Zxid
   readonly entry: Uint8Array | undefined
 }
@@ -23,8 +26,8 @@ export interface CommonPoint {
 export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, entry: undefined }
 
 /**
- * Finds the newest transaction that the leader and a learner may have in common. `peer` is the end
- * of the learner's log, and `max` the last transaction that the learner will be sent.
+ * Finds the newest transaction that the leader and a learner may have in common. `peer` is the last
+ * zxid in the learner's log. `max` is the last zxid that the leader will send to the learner.
  */
 export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoint {
   const newest = peer < max ? peer : max
@@ -41,12 +44,15 @@ export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
 }
 
 /**
- * The facts from which a learner judges its leader's history, once it has received the ANCESTRY
- * packet.
+ * The data that a learner uses to check its leader's history against its own, after the ANCESTRY
+ * packet has arrived.
  */
 export interface AncestryEvidence {
   readonly own: DiskReport
-  /** Whether the disk has no record of what it held before (`OwnDisk.hasNoRecord`). */
+  /**
+   * True if the learner's disk has no record of what it held before, because the disk is new or in
+   * Apache's format (`OwnDisk.hasNoRecord`).
+   */
   readonly hasNoRecord: boolean
   readonly leaderId: bigint
   /** The leader's disk report, which version 0.1.0 doesn't send. */
@@ -58,8 +64,8 @@ export interface AncestryEvidence {
 }
 
 /**
- * How the leader's history relates to the learner's, which determines what happens to the learner's
- * data if it follows. These names appear in log messages.
+ * How the leader's history relates to the learner's history. This determines what happens to the
+ * learner's data if the learner follows that leader. The strings appear in log messages.
  */
 export type AncestryFinding =
   | 'would truncate acknowledged writes'
@@ -69,7 +75,10 @@ export type AncestryFinding =
   | 'would truncate writes that may be committed'
   | 'no write is at risk'
 
-/** Judges what following the leader would mean. The first rule that applies decides. */
+/**
+ * Determines whether the learner would put writes at risk by following the leader. The first
+ * matching rule decides.
+ */
 export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
   const { common, hasNoRecord, isSameTxn, leader, own } = evidence
   const isTruncated = (zxid: Zxid): boolean =>
@@ -100,8 +109,10 @@ export function needsSnapshot(evidence: AncestryEvidence): boolean {
 }
 
 /**
- * Whether the learner's last write is from before `epoch`, and is known to be in the leader's
- * history. The proof comes from comparing the terms of the two histories (`terms.ts`).
+ * Checks whether the leader's history is known to contain the learner's last write. That write must
+ * also be from an epoch before `epoch`. The check compares the two members' records of each epoch's
+ * first and last transaction (see `terms.ts`). The result is always true for a learner without
+ * znodes.
  */
 export function holdsLastWrite(
   leader: DiskReport | undefined,
@@ -114,8 +125,9 @@ export function holdsLastWrite(
 }
 
 /**
- * Whether the leader has a different ensemble id, and neither the checksum nor the terms show that
- * the two histories have a transaction in common.
+ * Checks whether the leader's ensemble id differs from the learner's, and nothing proves that their
+ * histories share a transaction. There are two possible proofs: equal checksums of a transaction,
+ * or matching records of that transaction's epoch (see `terms.ts`).
  */
 function isUnproven(evidence: AncestryEvidence): boolean {
   const { common, isSameTxn, leaderId, own } = evidence

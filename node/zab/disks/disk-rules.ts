@@ -31,8 +31,8 @@ export class DiskRules {
   }
 
   /**
-   * The members that have sent a disk report since the verdict, the decision about who may lead,
-   * last changed. The reports of other members may be outdated.
+   * The members that have sent a disk report since this member last changed its view of who may
+   * lead (`verdict`). The reports of the other members may be outdated.
    */
   get confirming(): ReadonlySet<PeerId> {
     return this.#confirming
@@ -43,7 +43,11 @@ export class DiskRules {
     this.#confirming.clear()
   }
 
-  /** Handles a member's disk report, and returns what it changes in the election. */
+  /**
+   * Handles a member's disk report, and returns its effect on the election. `candidates` means that
+   * the set of members that may lead has changed. `ownVote` means that this member's history has
+   * begun or ceased to conflict with another member's.
+   */
   onReport(from: PeerId, state: SenderState): 'nothing' | 'candidates' | 'ownVote' {
     const { me } = this.#core
     const former = this.#verdict
@@ -58,9 +62,9 @@ export class DiskRules {
   }
 
   /**
-   * Returns this member's own vote. A member whose history conflicts with another's doesn't vote
-   * for itself. Apache's members know nothing of the conflict, so they could adopt that vote and
-   * elect it.
+   * Returns this member's own vote. If its history conflicts with another member's, it doesn't vote
+   * for itself. Apache's members know nothing of the conflict, so they could otherwise adopt that
+   * vote and elect this member.
    */
   ownVote(): Vote {
     const vote = this.#core.ownVote()
@@ -71,9 +75,10 @@ export class DiskRules {
   }
 
   /**
-   * The votes of the other voters, if this member lost data and may vote only because it has heard
-   * from all of them. Its disk no longer shows what it has acknowledged. So in every round, it may
-   * only support a candidate whose history is as new as the best of these votes.
+   * The votes of the other voters, if this member has lost data and has regained its right to vote
+   * by hearing from all of them. Otherwise the list is empty. Such a member no longer knows what it
+   * has acknowledged. So in every election round, it must support only a candidate whose history is
+   * at least as new as the best of these votes.
    */
   get votesForLostHistory(): readonly Vote[] {
     if (!this.#core.disk.hasHeardAll) return []
@@ -123,10 +128,10 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member may vote again, because an administrator has chosen the sender's
-   * data with `zk recover`. That requires that the sender hasn't entered a new epoch since the
-   * recovery. In a later epoch, this member may have acknowledged and then lost transactions, which
-   * the administrator's decision doesn't cover.
+   * Returns whether this member may vote again because an administrator has chosen the sender's
+   * data with `zk recover`. That choice accepts the loss of this member's data, but only up to the
+   * time of the recovery. So it doesn't count if the sender has entered a later epoch, in which
+   * this member may have acknowledged transactions and then lost them.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
@@ -138,11 +143,11 @@ export class DiskRules {
   }
 
   /**
-   * Allows a member that has lost transactions to vote again, once it has heard from every other
-   * voter. Voting any earlier would be unsafe: the only other member with some committed
-   * transaction might be down, and a leader could be elected without that transaction. Once all
-   * voters have been heard, no better history can appear. Returns the other voters' votes if the
-   * vote was given back.
+   * Lets this member vote again after it has lost transactions, provided that it has heard from
+   * every other voter. Voting earlier would be unsafe: a committed transaction might survive only
+   * on a member that is down, and a leader could be elected without it. After all voters have been
+   * heard, no newer history can appear. Returns the other voters' votes if this member may vote
+   * again.
    */
   regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
     const { disk, members, me, history, survey } = this.#core
@@ -150,8 +155,9 @@ export class DiskRules {
       id === me || this.#voteless.has(id) || this.#overheard.has(id)
     if (history.last < 0n || !members.voters.every(isHeard)) return undefined
     const lasts = [...this.#overheard.values()].map(({ zxid }) => zxid)
-    // If no voter has the transactions that are missing here, acknowledged writes would certainly
-    // be lost. This member then may not vote until an administrator has decided.
+    // If no voter has the transactions that this member has lost, an election would certainly lose
+    // acknowledged writes. In that case this member must not vote until an administrator has chosen
+    // a history with `zk recover`.
     const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
     if (!isDecided && disk.hasHoleBeyond(lasts)) return undefined
     disk.hearAll()
@@ -161,9 +167,10 @@ export class DiskRules {
 
   /**
    * Decides whether to refuse an established leader without even connecting to it, so that nothing
-   * is written to this disk. We refuse only if each side has changes that the other lacks. If the
-   * leader merely seems to lack our changes, its notification may just be old. `DiskAdmission`
-   * decides all other cases, from what the leader reports after connecting.
+   * is written to this member's disk. We refuse only if both this member and the leader have
+   * changes that the other lacks. If only the leader seems to lack changes, its notification may
+   * just be old. `DiskAdmission` decides all other cases after connecting, using the leader's
+   * current state.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
     const { options, survey } = this.#core
@@ -177,8 +184,8 @@ export class DiskRules {
   }
 
   /**
-   * The observers to wait for in this election. A reconfig may have made one of them a voter while
-   * the voters that we know were down.
+   * Returns the observers that this election should wait for. While this member was down, a
+   * reconfig may have made one of those observers a voter.
    */
   awaitedObservers(): readonly PeerId[] {
     const { history, isReporting, me, members, survey } = this.#core

@@ -12,7 +12,10 @@ const REMEDY =
 /** The last millisecond that a Date can hold. */
 const TIME_MAX_MS = 8.64e15
 
-/** Builds the question for an administrator. `what` is a sentence without its full stop. */
+/**
+ * Builds the message that asks an administrator which member's data to keep. `what` is its first
+ * sentence, without the full stop.
+ */
 export function questionText(what: string, disks: Disks): string {
   const held = [...disks].sort(([a], [b]) => a - b).map(([id, disk]) => diskText(id, disk))
   return `${what}. On disk: ${held.join('; ')}. ${REMEDY}`
@@ -56,9 +59,9 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
 }
 
 /**
- * Returns instructions for discarding a member's data. They also say to reset the member's server
- * list. If the member kept the voters that a recovery has assigned, it would become leader with an
- * empty tree, and replicate that tree to the others.
+ * Returns instructions for discarding a member's data and resetting its server list. The list must
+ * be reset because a recovery may have changed the voters in it. With that list, the member would
+ * become leader with an empty tree, and replicate that tree to the others.
  */
 export function giveUpText(whom: string): string {
   return (

@@ -1,19 +1,24 @@
 /**
- * The identity of an ensemble: 64 bits, chosen by the first leader whose quorum consists of members
- * that can store an id, which Apache's can't. Like the history, it is durable on each member before
- * that member acknowledges NEWLEADER, so every later leader of the ensemble has it. Until a leader
- * is established with it, another leader may choose another identity. The lowest bit is set once
- * the identity is final.
+ * The 64-bit id of an ensemble. Apache members can't store an id. So the id is chosen by the first
+ * leader that has a quorum of zkcluster members. Each of these members writes the id to disk before
+ * it acknowledges NEWLEADER, so every later leader of the ensemble has the id.
+ *
+ * A new id is provisional, and another leader may still choose a different one. The id becomes
+ * final when a leader that uses it is established. A final id has its lowest bit set.
  */
 
 /**
- * The id of members that have none: Apache members, and members that never had a zkcluster leader.
+ * Stands for "no ensemble id". Apache members use this value, and so do members that never had a
+ * zkcluster leader.
  */
 export const NO_ID = 0n
 
 const CONFIRMED = 1n
 
-/** Makes an id that isn't final yet, from a former id or a random number. */
+/**
+ * Turns a former ensemble id or a random number into a provisional id, by clearing the bit that
+ * marks an id as final.
+ */
 export function proposedId(id: bigint): bigint {
   return id & ~CONFIRMED
 }

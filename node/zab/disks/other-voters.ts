@@ -1,26 +1,35 @@
 /**
- * Tracks members that claim a different set of voters than this member, although no reconfig leads
- * to that set (consensus.md "Two ensembles").
+ * Tracks members that report a different set of voters than ours, although no reconfig produced
+ * that set (consensus.md "Two ensembles").
  *
- * A higher version doesn't prove that such a configuration is newer. Members that start from a
- * static file take its version from their first epoch, as a zxid with the counter 0. So the version
- * is higher than that of any earlier reconfig, even one that they have forgotten. For zkcluster's
- * members, the disk report shows which data would be lost by following them. Apache's members send
- * no such report.
+ * Their configuration may have a higher version than ours without being newer. When members start
+ * from a static file, they use their first epoch with the counter 0 as the configuration's version.
+ * This zxid is higher than that of any earlier reconfig, even if these members know nothing of that
+ * reconfig.
+ *
+ * zkcluster members send a report about their disk, which shows what data we would lose by
+ * following them. Apache members send no such report.
  */
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
 import { hasSameVoters, type Members, parseConfig } from '../members.ts'
 import { isQuorum, quorumRule } from '../quorum.ts'
 
-/** The most members that are tracked, which is more than any ensemble has. */
+/** The maximum number of members to track. No ensemble has this many. */
 const CLAIMS_MAX = 1024
 
 export class OtherVoters {
   readonly #members: Members
-  /** For each member that claims different voters, the configuration version that it last sent. */
+  /**
+   * The members that report a different set of voters than ours. Each id maps to the configuration
+   * version that the member last sent.
+   */
   readonly #claims = new Map<PeerId, bigint>()
-  /** The configuration versions whose leader turned out to lack acknowledged changes. */
+  /**
+   * The versions of configurations that other members have reported, but that turned out to belong
+   * to a different history. This member found that out when it checked their leader, and refused to
+   * follow it.
+   */
   readonly #refuted = new Set<bigint>()
 
   constructor(members: Members) {
@@ -33,14 +42,15 @@ export class OtherVoters {
   }
 
   /**
-   * Records the configuration that a member claims. `isNew` says that this member holds no
-   * transaction.
+   * Records the configuration that the member `from` reports. `isNew` is true if our own member has
+   * no transactions yet.
    */
   hear(from: PeerId, { config: text, disk }: Notification, isNew: boolean): void {
     const { isReconfigEnabled, proven } = this.#members
     this.#claims.delete(from)
-    // Ignore the claim if reconfig is disabled, or if this member is new. A new member's
-    // configuration file only tells it which members to contact, so it may well list other voters.
+    // Ignore the sender's configuration if reconfig is disabled, or if our own member is new. A new
+    // member uses its configuration file only to find the other members, so that file may list
+    // different voters than the ensemble has.
     if (!isReconfigEnabled || (isNew && proven.version === 0n)) return
     const config = parseConfig(text ?? '')
     if (config === undefined || hasSameVoters(config, proven)) return
@@ -50,9 +60,9 @@ export class OtherVoters {
   }
 
   /**
-   * Whether to ignore a member's claim that the ensemble has different voters. If the claim comes
-   * from a static configuration file, we accept it only when our committed voters can't form a
-   * quorum without the members that make the claim.
+   * Checks whether to ignore a member that reports a different set of voters. If that set comes
+   * from a static configuration file, we normally ignore the member. The exception is when so many
+   * of our own voters report this set that the remaining ones can't form a quorum.
    */
   isIgnored(id: PeerId): boolean {
     const { committed, proven } = this.#members
@@ -66,7 +76,10 @@ export class OtherVoters {
     this.#refuted.add(version)
   }
 
-  /** Forgets a member's claim when the connection to it has ended. */
+  /**
+   * Forgets the configuration that a member has reported. Call this when the connection to that
+   * member has ended.
+   */
   forget(id: PeerId): void {
     this.#claims.delete(id)
   }

@@ -11,7 +11,7 @@ import type { DurableState, TreeFacts } from '../inputs.ts'
 import { confirmedId, NO_ID } from './ensemble-id.ts'
 import { endingAt } from './terms.ts'
 
-/** Records that the next synchronisation must use a snapshot. */
+/** A requirement that the next synchronisation with a leader must use a snapshot. */
 export interface Resync {
   /**
    * If true, the member examines the snapshot first, and installs it only if it turns out to be a
@@ -28,30 +28,36 @@ export interface Resync {
 export class OwnDisk {
   readonly #history: History
   readonly #isEmptyTrusted: boolean
-  /** The last promised epoch, which is never below `#currentEpoch`. */
+  /**
+   * The newest epoch that this member has accepted from a leader or proposed as one. It is never
+   * below `#currentEpoch`.
+   */
   #acceptedEpoch = 0
   #currentEpoch = 0
   #ensembleId = NO_ID
   #recovery: Recovery | undefined = undefined
-  /** The last known commit. It is beyond the end of the log only while the disk is incomplete. */
+  /**
+   * The last zxid that is known to be committed. It can be beyond the end of the log only while
+   * `#isIncomplete` is true.
+   */
   #committed = NO_ZXID
   /** True if the disk has lost transactions that it held. */
   #isIncomplete = false
   /**
-   * If transactions are missing from the middle of the log, the zxid of a transaction after them.
-   * It is used only while `#isIncomplete` is true.
+   * If the log has a gap in the middle, this is the zxid of a transaction that follows the gap. It
+   * is used only while `#isIncomplete` is true.
    */
   #holeUpTo: Zxid | undefined = undefined
   /** True if another voter holds transactions, so the ensemble is not new. */
   #hasSeenHistory = false
   /**
-   * True if every other voter was heard in this election, so this member knows which of them has
-   * the newest history.
+   * True if this member has heard from every other voter in this election, and so knows which of
+   * them has the newest history.
    */
   #hasHeardAll = false
   /**
    * True if an administrator has run a recovery on another member, and so has accepted the loss of
-   * the transactions that are missing here.
+   * the transactions that are missing from this disk.
    */
   #isLossAccepted = false
   #isRecoverySuspended = false
@@ -94,7 +100,10 @@ export class OwnDisk {
     return this.#recovery?.epoch === this.#currentEpoch
   }
 
-  /** Whether a recovery waits for a new decision of an administrator (`suspendRecovery`). */
+  /**
+   * Whether the recovery that chose this member's data is on hold until an administrator decides
+   * again (see `suspendRecovery`).
+   */
   get isRecoverySuspended(): boolean {
     return this.#isRecoverySuspended && this.isChosen
   }
@@ -109,26 +118,27 @@ export class OwnDisk {
   }
 
   /**
-   * The epoch in which this member may only observe, if any. It is set if the established leader's
-   * epoch is lower than one that this member has promised to another leader.
+   * The epoch in which this member may act only as an observer, if any. It is set if the
+   * established leader's epoch is lower than an epoch that this member has already accepted from
+   * another leader.
    */
   get observedEpoch(): number | undefined {
     return this.#observedEpoch
   }
 
   /**
-   * Whether the disk has no record of what it held before, because it is new or its files are in
-   * Apache's format. We must then assume that it may have lost transactions, and that every
-   * transaction on it may have been committed.
+   * True if the disk stores neither an ensemble id nor a committed zxid. That is the case if it is
+   * new, or if its files are in Apache's format. We must then assume that it may have lost
+   * transactions, and that every transaction on it may have been committed.
    */
   get hasNoRecord(): boolean {
     return this.#ensembleId === NO_ID && this.#committed === NO_ZXID
   }
 
   /**
-   * Whether the disk has no transaction and was never synchronised with a leader. If `hasNoRecord`
-   * is true, the epoch files prove nothing, because the transaction log may have been deleted while
-   * they stayed.
+   * Whether the disk has no transaction and was never synchronised with a leader. A current epoch
+   * above 0 normally proves a synchronisation. But the epoch is ignored if `hasNoRecord` is true,
+   * because the transaction log may have been deleted while the epoch files remained.
    */
   get #isEmpty(): boolean {
     return this.#history.last === 0n && (this.#currentEpoch === 0 || this.hasNoRecord)
@@ -143,8 +153,8 @@ export class OwnDisk {
   }
 
   /**
-   * Whether this disk may have lost data that another voter still holds, although that voter can't
-   * be reached yet.
+   * Whether this disk may have lost data. A voter that this member hasn't heard from yet might
+   * still have that data.
    */
   get mayHaveLostData(): boolean {
     return (this.#isEmpty || this.hasNoRecord) && !this.#hasHeardAll && !this.#isLossAccepted
@@ -159,10 +169,10 @@ export class OwnDisk {
   }
 
   /**
-   * Whether this member may not vote, because its disk was lost or replaced, in whole or in part. A
-   * quorum that includes this member could elect a leader without transactions that the former disk
-   * had acknowledged. The member may vote again once a leader has synchronised it, once it has
-   * heard from every other voter, or after a recovery.
+   * True if this member must not vote, because it has lost some or all of its data. Its vote could
+   * help to elect a leader that lacks transactions which this member acknowledged before the loss.
+   * The member may vote again after a leader has synchronised it, after it has heard from every
+   * other voter, or after a recovery.
    */
   get isBlank(): boolean {
     if (this.#history.last === -1n) return true
@@ -180,41 +190,43 @@ export class OwnDisk {
 
   /**
    * The current epoch that this member reports to others. If the log has lost transactions, the
-   * epoch files may be newer than the log, so the epoch of the last transaction is used.
+   * epoch files may name a later epoch than the log reaches. The epoch of the last logged
+   * transaction is then reported instead.
    */
   get statedEpoch(): number {
     const isLost = this.#isIncomplete || this.isUnprovenEmpty
     return isLost ? epochOf(this.#history.last) : this.#currentEpoch
   }
 
-  /** The last zxid that this member reports to others, which is -1 if it has no vote. */
+  /** The last zxid that this member reports to others. It is -1 while this member may not vote. */
   get statedLast(): Zxid {
     return this.isBlank ? zxid(-1n) : this.#history.last
   }
 
   /**
-   * Whether transactions are missing from the middle of this member's log, and no other member's
-   * log reaches far enough to supply them. `lasts` are the last zxids of the other members.
+   * Checks whether this member's log has a gap that no other member can fill, because the other
+   * members' logs all end too early. `lasts` holds the last zxid of each other member.
    */
   hasHoleBeyond(lasts: readonly Zxid[]): boolean {
     const upTo = this.#holeUpTo
     return this.#isIncomplete && upTo !== undefined && lasts.every(last => last < upTo)
   }
 
-  /** The lineage of the history up to `last`. */
+  /** Returns the recent epochs of the history up to `last`, together with its last recovery. */
   lineage(last: Zxid): Lineage {
     return { terms: endingAt(this.#history.terms, last), recovery: this.#recovery }
   }
 
   /**
-   * Builds the disk report. Logged transactions that haven't been applied to the tree yet are
-   * assumed to change znodes.
+   * Builds the report that describes this member's disk. Its `lastWrite` is the zxid of the last
+   * change to a znode. Logged transactions that haven't been applied to the tree yet are assumed to
+   * be such changes.
    */
   report(tree: TreeFacts): Omit<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const { last, terms } = this.#history
     // Some transactions are known to be committed even if no file says so. A standalone server
-    // commits whatever it logs, and a leader commits all earlier epochs before it proposes anything
-    // in its own.
+    // (epoch 0) commits whatever it logs. In an ensemble, everything before the log's last epoch is
+    // committed, because a leader commits the earlier epochs before it proposes anything.
     const proven = epochOf(last) === 0 ? last : (terms.at(-2)?.last ?? NO_ZXID)
     const committed = proven > this.#committed ? proven : this.#committed
     return {
@@ -232,7 +244,7 @@ export class OwnDisk {
 
   // -------------------------------------------------------------------------------- transitions
 
-  /** Takes over the state of disk and memory before a role begins. */
+  /** Loads the stored epochs and history from `state`, before the member begins a new role. */
   load(state: DurableState): void {
     const { committed = NO_ZXID, delivered, lineage, recent } = state
     this.#acceptedEpoch = state.acceptedEpoch
@@ -266,8 +278,8 @@ export class OwnDisk {
   }
 
   /**
-   * Records that every other voter has reported the end of its log, so no better history can
-   * appear.
+   * Records that every other voter has reported its last zxid. No voter can then turn up later with
+   * a newer history.
    */
   hearAll(): void {
     invariant(this.isBlank, 'only a member without a vote waits for all voters')
@@ -305,8 +317,8 @@ export class OwnDisk {
   }
 
   /**
-   * Records that an administrator has accepted this history as it is. The accepted and current
-   * epochs are updated by the next `load`.
+   * Records that an administrator has chosen this member's history with a recovery. This method
+   * doesn't update the accepted and current epochs. The next call of `load` does that.
    */
   recover(ensembleId: bigint, recovery: Recovery): void {
     invariant(recovery.epoch > this.#acceptedEpoch, 'a recovery takes an epoch of its own')
@@ -318,9 +330,10 @@ export class OwnDisk {
   }
 
   /**
-   * Suspends a recovery that chose this member's data, because Apache members have kept serving
-   * without that data. The recovery gave this member a high epoch, so it would win their next
-   * election and undo their writes. So it isn't a candidate until an administrator decides again.
+   * Suspends a recovery that chose this member's data. This is needed if Apache members have kept
+   * serving without that data. The recovery gave this member a high epoch, so it would win their
+   * next election and undo their writes. This member therefore doesn't stand for election until an
+   * administrator decides again.
    */
   suspendRecovery(): void {
     invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
@@ -338,8 +351,8 @@ export class OwnDisk {
   }
 
   /**
-   * Records that everything an established leader has delivered is committed. Returns whether the
-   * commit point has advanced.
+   * Records that all transactions up to `delivered` are committed. Call this only under an
+   * established leader. Returns whether `committed` has advanced.
    */
   commit(delivered: Zxid): boolean {
     invariant(delivered <= this.#history.last, 'a commit is in the log')
@@ -349,17 +362,18 @@ export class OwnDisk {
   }
 
   /**
-   * Requires a snapshot at the next synchronisation. Once any call has asked for the data to be set
-   * aside, later calls keep that request. It ends when the data is replaced, or when `endTrial`
-   * cancels the snapshot.
+   * Makes the next synchronisation use a snapshot. `setAside` asks to save a copy of the local data
+   * first, and a later call without it doesn't cancel that copy. Both requests stay in effect until
+   * the data is replaced, or until `endTrial` cancels them.
    */
   requireSnapshot({ isOnTrial, setAside }: Resync): void {
     this.#resync = { isOnTrial, setAside: this.#resync?.setAside ?? setAside }
   }
 
   /**
-   * Cancels the request to examine the leader's snapshot, because this member is leaving that
-   * leader. The local data stays as it is.
+   * Cancels the request for a snapshot, if the snapshot was to be examined before being installed
+   * (`isOnTrial`). Call this when this member leaves the leader that would have sent the snapshot.
+   * The local data stays as it is.
    */
   endTrial(): void {
     if (this.#resync?.isOnTrial === true) this.#resync = undefined
@@ -377,8 +391,9 @@ export class OwnDisk {
   }
 
   /**
-   * Records the epoch in which this member can only observe. Pass undefined once the leader's epoch
-   * is high enough for this member to vote again.
+   * Records the leader's epoch if it is below the epoch that this member has accepted. The member
+   * may then only observe. Pass undefined once the leader's epoch is high enough for this member to
+   * vote again.
    */
   observe(epoch: number | undefined): void {
     invariant((epoch ?? -1) < this.#acceptedEpoch, 'a voter observes only below its promise')

@@ -21,30 +21,30 @@ import { NO_ID, proposedId } from './ensemble-id.ts'
 import type { Disks } from './verdict.ts'
 
 /**
- * The most ensemble ids that a recovery lists as replaced. Those of older recoveries are forgotten
- * first.
+ * The maximum number of ids in a recovery's list of replaced ensembles. If there are more, the ids
+ * from older recoveries are dropped first.
  */
 const REPLACED_MAX = 32
 
 export interface RecoveryPlan {
   readonly recovery: Recovery
-  /** The configuration from now on. */
+  /** The configuration that applies after the recovery. */
   readonly membership: Membership
 }
 
 /** What the member knew at the moment when it received `zk recover`. */
 export interface Situation {
   readonly heard: readonly DiskReport[]
-  /** True if it was leading a quorum. */
+  /** True if the member was the leader and had a quorum. */
   readonly isLeading: boolean
   /** True if the member was looking for a leader, and couldn't reach any member that has one. */
   readonly isCutOff: boolean
 }
 
 /**
- * Whether sessions survive the recovery. They do only if the chosen member is the leader and keeps
- * all its voters. In any other case, the data may lack the znode of a lock that a client believes
- * it holds, so the sessions must end.
+ * Checks whether sessions survive the recovery. They survive only if the chosen member is the
+ * leader and all former voters remain voters. In any other case, a client may believe that it holds
+ * a lock whose znode is missing from the chosen data. So the sessions must end.
  */
 export function keepsSessions(
   isLeading: boolean,
@@ -55,22 +55,24 @@ export function keepsSessions(
 }
 
 /**
- * Whether a new leader of this history must end all sessions. The first transactions after a
- * recovery close the old sessions. If the history doesn't have all of those transactions yet, no
- * new session can have been created, so all existing sessions must be ended.
+ * Checks whether a new leader with this history must end all sessions. After a recovery, the first
+ * transactions close the old sessions, and `closings` says how many there are. If the history has
+ * fewer transactions since the recovery, no new session can have been created yet. All existing
+ * sessions are then old ones, and must be ended.
  */
 export function mustEndSessions({ recovery, terms }: Lineage): boolean {
   if (recovery?.scope === undefined) return false
   const since = terms.filter(({ last }) => epochOf(last) > recovery.epoch)
-  // If even the oldest recorded epoch is after the recovery, the sessions were closed long ago.
+  // If even the oldest epoch in `terms` began after the recovery, the old sessions were closed long
+  // ago.
   if (since.length === terms.length) return false
   return since.reduce((sum, { last }) => sum + counterOf(last), 0) < recovery.scope.closings
 }
 
 /**
- * Returns a token that identifies the current state, so that we can tell whether it has changed
- * since an administrator saw it. This member's disk must come first in `disks`. The token changes
- * with every recovery that the member hears of, but not with the writes that it serves.
+ * Returns a token that shows whether the state of the disks has changed since an administrator
+ * looked at it. The token changes with every recovery that this member hears of. While the member
+ * is serving, new writes don't change the token. This member's disk must come first in `disks`.
  */
 export function stateToken(disks: Disks, isServing: boolean): string {
   const [own] = disks.values()
@@ -115,8 +117,8 @@ export function planRecovery(
   const epochs = disks.map(({ acceptedEpoch }) => acceptedEpoch)
   const known = Math.max(...epochs.filter(epoch => isPlausibleEpoch(epoch, own.acceptedEpoch)))
   const epoch = unseenEpoch(known, wallMs)
-  // Date the recovery no earlier than the newest write on any known disk. The current time may be
-  // too early, if that write was made by a leader whose clock was ahead.
+  // The recovery's timestamp must not be earlier than the newest write on any known disk. That
+  // write can be later than the current time if its leader's clock was ahead.
   const timeMs = Math.max(
     Math.floor(wallMs),
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
@@ -128,12 +130,14 @@ export function planRecovery(
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
-  // Count at least one session to close. The last transactions in the log may not have been applied
-  // yet, and one of them may create a session.
+  // `closings` is the number of sessions that the recovery must close. If sessions don't survive,
+  // make it at least 1, even if no session is known. The last transactions in the log may not have
+  // been applied yet, and one of them may create a session.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
-  // A recovery through the file `recover` runs before any other member has been heard, and is meant
-  // to replace the data of all of them.
+  // Detect a recovery that was requested with the file `recover` in dataDir. Such a recovery runs
+  // at startup, before this member has heard from any other member. It is meant to replace the data
+  // of all other members.
   const isBlind = own.isStarting && heard.length === 0 && !isCutOff
   const scope = {
     cutOffAt: isCutOff ? newest : zxid(-1n),
@@ -149,9 +153,9 @@ export function planRecovery(
 }
 
 /**
- * Applies the roles of a recovery to a configuration. Nothing changes if the roles are the same, or
- * if zoo.cfg no longer lists any of the recovery's voters. Groups and weights are dropped, because
- * they were meant for the former voters.
+ * Returns the configuration with the voters and observers that a recovery has chosen. Groups and
+ * weights are dropped, because they were meant for the former voters. The configuration is returned
+ * unchanged if no role differs, or if zoo.cfg no longer lists any of the recovery's voters.
  */
 export function withRoles(membership: Membership, recovery: Recovery | undefined): Membership {
   if (recovery === undefined) return membership

@@ -1,7 +1,8 @@
 /**
- * Finds members that serve under another leader (consensus.md "Two ensembles"). Members that have a
- * leader send no votes, so two ensembles would not meet by themselves. So this class asks them at
- * intervals. Each role creates its own instance.
+ * Detects members that serve under a different leader (consensus.md "Two ensembles"). A member that
+ * has a leader sends no votes, so two ensembles would never notice each other. This class therefore
+ * asks other members at intervals who their leader is. A new instance is created whenever this
+ * member takes a role.
  */
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -16,19 +17,20 @@ const WARN_EVERY = 15 * ASK_EVERY
 
 /**
  * A dummy vote with which we ask a member who its leader is. We have to pretend to be looking for a
- * leader, because Apache answers no other members. The vote doesn't count in any election.
+ * leader, because an Apache member answers only the members that are looking. The vote doesn't
+ * count in any election.
  */
 const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
 
 /**
- * Whether the notification is the dummy vote `QUESTION`. Its sender isn't really looking for a
- * leader, and names its own leader in its next notification.
+ * Checks whether the notification is the dummy vote `QUESTION`. A member that sends this vote isn't
+ * really looking for a leader. Its next notification names the leader that it has.
  */
 export function isQuestion({ leader, round }: Notification): boolean {
   return leader === QUESTION.leader && round === QUESTION.round
 }
 
-/** A member that names another leader. Times are in half ticks. */
+/** Records that a member has named a different leader than ours. Times are in half ticks. */
 interface Sighting {
   readonly leader: PeerId
   readonly firstAt: number
@@ -45,8 +47,9 @@ export class SplitWatch {
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
   /**
-   * The members that have sent an election vote since we last asked for leaders. We needn't ask
-   * them, because a member that is looking for a leader sends its votes anyway.
+   * The members that have sent an election vote since our last round of questions. We needn't ask
+   * these members who their leader is, because they are looking for one and send their votes
+   * anyway.
    */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
@@ -72,8 +75,8 @@ export class SplitWatch {
   }
 
   /**
-   * Whether there is another ensemble that consists only of Apache members, which can't receive `zk
-   * recover`.
+   * Whether a second ensemble has been detected and has only Apache members. Apache members don't
+   * support `zk recover`.
    */
   get areApache(): boolean {
     const { rivals } = this
@@ -95,8 +98,9 @@ export class SplitWatch {
     }
     const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
     const firstAt = former?.leader === leader ? former.firstAt : lastAt
-    // A member repeats its last vote on every new connection, so a vote may be old. Only a vote
-    // that answers our question is known to be recent.
+    // A member repeats its last vote on every new connection, so a vote may be outdated. So we
+    // trust the vote only if we have sent our dummy vote `QUESTION` since the member first named
+    // this leader.
     const isConfirmed =
       firstAt < this.#askedAt && lastAt - firstAt >= this.#graceHalfTicks(from, vote)
     const isRival = former?.isRival === true || isConfirmed
@@ -106,9 +110,9 @@ export class SplitWatch {
   }
 
   /**
-   * Asks other members for their leader, and returns the ids of those asked. The question is a
-   * dummy vote, so the caller must send them this member's real vote afterwards. `learners` are the
-   * members that this member serves.
+   * Asks other members at intervals who their leader is, and returns the ids of the members that
+   * were asked. The question is a dummy vote, so the caller must follow it with this member's real
+   * vote. `learners` are the ids of this member's learners.
    */
   onHalfTick(learners: readonly PeerId[]): readonly PeerId[] {
     const { me, members } = this.#core
@@ -131,9 +135,9 @@ export class SplitWatch {
   }
 
   /**
-   * Whether an observer that names another leader belongs to this ensemble after all. An observer
-   * master tells its observers the epoch but not the leader, so an observer may still name a former
-   * leader.
+   * Checks whether a vote that names another leader still comes from our own ensemble. That can
+   * happen if the sender or this member is an observer. An observer master tells its observers the
+   * epoch but not the leader, so an observer may still name a former leader.
    */
   #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
     const { disk, isObserver, options } = this.#core
@@ -144,8 +148,9 @@ export class SplitWatch {
   }
 
   /**
-   * How long a member may name another leader before we conclude that it belongs to a second
-   * ensemble. A member of this ensemble may name a former leader until its timeouts have passed.
+   * Returns how long a member may name another leader before we conclude that it belongs to a
+   * second ensemble. The delay is needed because a member of our own ensemble may keep naming a
+   * former leader until initLimit and syncLimit have passed.
    */
   #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
     const { disk, options, otherVoters } = this.#core

@@ -12,12 +12,12 @@ import { isForeign } from './ensemble-id.ts'
 import { haveCommonTerm } from './terms.ts'
 import { type Disks, replaces } from './verdict.ts'
 
-/** Limit of members whose reports are kept; larger than any ensemble. */
+/** The maximum number of members whose reports are kept. No ensemble is this large. */
 const REPORTS_MAX = 1024
 
-/** Why this member waits. */
+/** A problem that makes this member wait for an administrator's decision. */
 export interface AdminQuestion {
-  /** The event name in the log message. */
+  /** The kind of problem. It is used as the event name in the log. */
   readonly kind: 'stays out' | 'histories conflict' | 'data is lost' | 'id is in use'
   readonly text: string
 }
@@ -33,8 +33,9 @@ interface Refusal {
 export class DiskSurvey {
   readonly #members: Members
   /**
-   * The reports by member, which are kept even after their sender has gone. Otherwise, if a member
-   * stopped during a conflict, the others would forget its data and elect a leader without it.
+   * The latest disk report of each member. A report is kept even after its sender has stopped. That
+   * matters when the members have conflicting histories. Without the report, the remaining members
+   * would forget the stopped member's data, and elect a leader that lacks it.
    */
   readonly #reports = new Map<PeerId, DiskReport>()
   /**
@@ -43,8 +44,9 @@ export class DiskSurvey {
    */
   readonly #refusals = new Map<PeerId, Refusal>()
   /**
-   * Members that are known to have the same disk as when this member or its leader synchronised
-   * them. Their election connection has lasted since then, so they have not restarted.
+   * The members that certainly still have the disk that was last synchronised, either by this
+   * member or by its leader. Their election connections have stayed open since then. So they
+   * haven't restarted, and their disks can't have been replaced.
    */
   readonly #sameDisks = new Set<PeerId>()
   readonly #foreignMembers = new Set<PeerId>()
@@ -68,7 +70,10 @@ export class DiskSurvey {
     return this.#refusals.size > 0 || this.#foreignMembers.size > 0
   }
 
-  /** The fields of this member's disk report that don't come from its disk. */
+  /**
+   * The fields of this member's disk report that aren't read from the disk. They say whether the
+   * member is still starting, and whether it has refused leaders.
+   */
   get standing(): Pick<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const refusals = [...this.#refusals]
     const differsFrom = refusals
@@ -81,10 +86,12 @@ export class DiskSurvey {
   }
 
   /**
-   * Whether the sender is a member of another ensemble, which reaches us because of a wrong address
-   * in a configuration. The result is false for one of our own members that has a disk from another
-   * ensemble, because that case is handled as a conflict of histories. Version 0.1.0 sends no disk
-   * report, and ignores every member with another ensemble id.
+   * Checks whether the sender of a vote belongs to another ensemble, and only reaches us because of
+   * a wrong address in a configuration. Returns false for one of our own members that has a disk
+   * from another ensemble, because that case is handled as a conflict of histories.
+   *
+   * Version 0.1.0 sends no disk report, so its ensemble id alone decides. That version itself
+   * ignores every member with another ensemble id.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
@@ -108,9 +115,9 @@ export class DiskSurvey {
    */
   hear(from: PeerId, report: DiskReport | undefined): void {
     this.#foreignMembers.delete(from)
-    // If the sender has been through a new recovery, stop refusing it as a leader. The refusal
-    // wouldn't end by itself: it lasts until the candidate's last zxid changes, and a recovery
-    // doesn't change that zxid.
+    // If the sender reports a new recovery (`zk recover`), this member no longer refuses it as a
+    // leader. The refusal must be deleted here. It normally ends when the sender's last zxid
+    // changes, but a recovery doesn't change that zxid.
     const known = this.#reports.get(from)?.recovery?.epoch ?? 0
     if ((report?.recovery?.epoch ?? 0) > known) this.#refusals.delete(from)
     if (report === undefined) this.#reports.delete(from)
@@ -124,8 +131,9 @@ export class DiskSurvey {
   }
 
   /**
-   * Whether a vote is for a leader that was refused and has not changed since. An established
-   * leader has changed if it has a new epoch, and a candidate if it has a new last zxid.
+   * Checks whether a vote names a leader that this member has refused, and that hasn't changed
+   * since. An established leader has changed if it has a new epoch. A candidate has changed if it
+   * has a new last zxid.
    */
   hasRefused({ leader, peerEpoch, zxid }: Vote, isLeading: boolean): boolean {
     const refused = this.#refusals.get(Number(leader))?.decision
@@ -134,8 +142,9 @@ export class DiskSurvey {
   }
 
   /**
-   * Whether this leader was refused although it had a quorum without this member. A leader that was
-   * refused while it needed this member gets another try once a quorum follows it.
+   * Checks whether this member must keep refusing the established leader that `vote` names. That is
+   * the case if the leader already had a quorum when this member refused it. If the leader had no
+   * quorum at that time, this member tries it again as soon as it has one.
    */
   staysOutOf(vote: Vote): boolean {
     const refused = this.#refusals.get(Number(vote.leader))?.decision
@@ -148,8 +157,9 @@ export class DiskSurvey {
   }
 
   /**
-   * Records that an administrator has chosen a history, here or at another member. The decision
-   * reaches every member.
+   * Records that an administrator has chosen a history with `zk recover`. This method is also
+   * called if the command was sent to another member, because the decision is passed on to all
+   * members.
    */
   onRecovery(): void {
     this.#refusals.clear()
@@ -169,9 +179,9 @@ export class DiskSurvey {
 
   /**
    * Forgets the reports of the members that followed the leader, because their disks have changed
-   * since. A report is kept if it shows a recovery that replaces this member's disk, `own`. Without
-   * that report, a member that is the only voter would at once elect itself again, with the data
-   * that the recovery has replaced.
+   * since they reported. `own` is this member's own disk report. Another member's report is kept if
+   * it shows that a recovery (`zk recover`) has made this member's data obsolete. Otherwise, if
+   * this member is the only voter, it would at once elect itself again and use the obsolete data.
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {

@@ -11,8 +11,8 @@ import { checksumOf, headerOf } from '../../../lib/wire/records/txn-identity.ts'
 import type { Entry } from '../inputs.ts'
 
 /**
- * The maximum number of terms that are kept. The limit is low because the terms are sent with every
- * vote. Older terms are forgotten.
+ * The maximum number of terms that a member remembers, at one term per epoch. Older terms are
+ * forgotten. The limit is low because the terms are sent with every vote.
  */
 const TERMS_MAX = 64
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
@@ -26,8 +26,8 @@ export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
 
 /**
  * Returns the terms of the history that ends at `last`. If `terms` has no term for the epoch of
- * `last`, nothing is known about the earlier history, so the result has only a placeholder for that
- * epoch.
+ * `last`, nothing is known about the earlier history. The result is then a single placeholder term
+ * for that epoch.
  */
 export function endingAt(terms: Terms, last: Zxid): Terms {
   const term = termOf(terms, last)
@@ -35,7 +35,10 @@ export function endingAt(terms: Terms, last: Zxid): Terms {
   return [...terms.slice(0, terms.indexOf(term)), { ...term, last }]
 }
 
-/** Adds the term that begins with the entry `first`, which follows the zxid `previous`. */
+/**
+ * Returns `terms` with a new term added. `first` is the new term's first log entry, and `previous`
+ * is the zxid before that entry.
+ */
 export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
   const before = endingAt(terms, previous).filter(({ last }) => epochOf(last) < epochOf(first.zxid))
   const time = new Reader(first.bytes.subarray(TIME_OFFSET))
@@ -50,8 +53,9 @@ export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
 }
 
 /**
- * Prepends older terms to `own`, taken from another record of the same history: the file `lineage`,
- * or a leader's terms. The record is ignored if it contradicts `own`, or ends before `own` begins.
+ * Returns the terms in `own`, preceded by the older terms in `record`. `record` describes the same
+ * history, and comes from the file `lineage` or from a leader. If `record` contradicts `own`, or
+ * lacks the first epoch of `own`, the result is `own` unchanged.
  */
 export function withPast(own: Terms, record: Terms): Terms {
   const [first, ...rest] = own
@@ -76,13 +80,14 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
 }
 
 /**
- * Whether the history that `terms` describes contains the transaction `zxid`, which belongs to the
- * history that `source` describes. Returns undefined if the terms can't tell.
+ * Checks whether a history contains the transaction `zxid`. `terms` describes the history to
+ * search, and `source` describes the history that the transaction comes from. Returns undefined if
+ * the terms don't hold enough information.
  */
 export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
   if (zxid <= 0n) return true
-  // A zxid with the counter 0 isn't a transaction, so we can't look it up. Apache uses it for a
-  // history that ends just before that epoch.
+  // A zxid whose counter is 0 isn't a transaction, so we can't look it up. Apache reports such a
+  // zxid when an epoch has begun but has no transactions yet.
   if (counterOf(zxid) === 0) return undefined
   const term = termOf(terms, zxid)
   if (term !== undefined) return zxid <= term.last && isSameTerm(term, termOf(source, zxid))
@@ -91,10 +96,11 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
 }
 
 /**
- * Adapts this member's report for a recipient whose own report was `theirs`. Versions before 0.3.0
- * see a conflict if the checksums of a term differ. To avoid a false conflict, a term that both
- * members have is sent with the recipient's own checksum. A term that the recipient hasn't reported
- * is sent without a checksum.
+ * Adapts this member's disk report for one recipient. `theirs` is the recipient's own report.
+ * zkcluster versions before 0.3.0 report a conflict if two members have different checksums for a
+ * term, although the same transaction can have different checksums. So a term that both members
+ * have is sent with the recipient's own checksum. A term that the recipient hasn't reported is sent
+ * without a checksum.
  */
 export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
   const terms = own.terms.map(term => {
@@ -107,9 +113,10 @@ export function reportFor(own: DiskReport, theirs: DiskReport | undefined): Disk
 }
 
 /**
- * Whether two terms are the same. The checksum of the whole entry is ignored, because Apache may
- * have sent the transaction to two members in different forms. For a term that an older version
- * recorded, only the time can be compared.
+ * Checks whether two terms began with the same transaction, by comparing the transaction's time and
+ * the checksum of its header. The checksum of the whole transaction is ignored, because Apache may
+ * have serialized the transaction differently for two members. A term that an older zkcluster
+ * version recorded has no header checksum, so only its time is compared.
  */
 function isSameTerm(a: Term, b: Term | undefined): boolean | undefined {
   if (b === undefined || a.timeMs === 0 || b.timeMs === 0) return undefined

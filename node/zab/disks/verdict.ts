@@ -1,12 +1,11 @@
 /**
- * Decides which members may lead, as a pure function of what their disks hold
- * (consensus.md "Wrong disks").
+ * Decides which members may lead, as a pure function of what their disks hold (consensus.md "Wrong
+ * disks").
  *
- * A candidate must hold every acknowledged change of a znode that any disk holds. Unless an
- * administrator intervenes, the best candidate of every quorum meets this rule, so the verdict
- * doesn't change the result of an election. After an intervention, such as replacing or restoring a
- * disk, it can happen that no disk meets the rule. The members then wait for an administrator's
- * decision.
+ * A member may lead only if it has every acknowledged change of a znode that any disk holds.
+ * Normally the winner of an election meets this rule anyway. But after an administrator has
+ * intervened, for example by replacing or restoring a disk, there may be no member that meets it.
+ * The members then wait for an administrator's decision.
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
@@ -15,8 +14,8 @@ import { isForeign, NO_ID, proposedId } from './ensemble-id.ts'
 import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
 
 /**
- * The time that members may need to hear of a recovery. Members that are serving keep accepting
- * writes until they hear of it.
+ * The time that the news of a `zk recover` may need to reach the other members. Members that are
+ * serving keep accepting writes until they hear of it.
  */
 const NOTICE_MS = 10_000
 
@@ -32,7 +31,10 @@ export interface Verdict {
   readonly inConflict: ReadonlySet<PeerId>
 }
 
-/** Judges the disks, which must include that of `me`. */
+/**
+ * Decides from the disk reports which members must not lead, and which are in conflict. `disks`
+ * must include the report of `me`.
+ */
 export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[]): Verdict {
   const all = [...disks.values()]
   const valid = [...disks].filter(([, disk]) => !all.some(other => replaces(other, disk)))
@@ -44,8 +46,8 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
     lacksAcknowledged(disk, other) ||
     lacksWriteOfQuorum(disk, other, disks, rules)
   const own = valid.find(([id]) => id === me)
-  // Ignore the disk of a member that has refused to join a leader, if a quorum went on without it.
-  // That disk must not block the quorum's next election.
+  // A member with a conflicting history may have refused to join a leader, while a quorum continued
+  // without it. Ignore that member's disk, so that it doesn't block the quorum's next election.
   const isLeftOut = (each: [PeerId, DiskReport]): boolean =>
     own !== undefined && each !== own && each[1].staysOut && lacks(each, own) && lacks(own, each)
   const claims = valid.filter(each => !isLeftOut(each))
@@ -59,7 +61,10 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
   return { unfit, inConflict }
 }
 
-/** Why a recovery replaces a disk or leaves it alone. These names appear in log messages. */
+/**
+ * The reason why a `zk recover` decision does or doesn't replace the data on a disk. These texts
+ * appear in log messages.
+ */
 export type RecoveryFinding =
   | 'no newer recovery'
   | 'disk has no znodes'
@@ -71,16 +76,20 @@ export type RecoveryFinding =
   | 'written after the decision'
   | 'covered by the decision'
 
-/** Whether an administrator chose the history of `chosen` over that of `disk`. */
+/**
+ * Checks whether an administrator has decided, with `zk recover`, that the history of `chosen`
+ * replaces that of `disk`.
+ */
 export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
   const finding = judgeRecovery(chosen, disk)
   return finding === 'covered by the decision' || finding === 'disk has no znodes'
 }
 
 /**
- * Judges whether a recovery replaces a disk. The first rule that applies decides. A recovery
- * doesn't replace writes that were made after the administrator's decision. Such writes mean that
- * the unreachable members were still serving as a separate ensemble.
+ * Decides whether the data on `disk` is replaced because an administrator ran `zk recover` on the
+ * member with the disk `chosen`. The first rule that applies gives the result. A recovery doesn't
+ * replace writes that were made after the administrator's decision. Such writes mean that members
+ * that were thought to be down were still serving as a separate ensemble.
  */
 export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFinding {
   const { recovery } = chosen
@@ -88,12 +97,12 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'no newer recovery'
   }
   if (disk.znodes === 0) return 'disk has no znodes'
-  // Compare the times of the two recoveries, because an older recovery may have the higher epoch.
-  // It must not undo a recovery that was decided later.
+  // Compare the times of the two recoveries too, because the earlier recovery may have the higher
+  // epoch. A recovery must not undo one that was decided later.
   if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
 
-  // The administrator assumed that this member was dead, but it has served writes that `zk recover`
-  // did not show.
+  // The administrator ran `zk recover` assuming that the member with this disk was dead. Check
+  // whether that member has in fact served writes that the administrator wasn't shown.
   const { cutOffAt = -1n, heard } = recovery.scope ?? {}
   const wasCutOff = cutOffAt >= 0n
   if (wasCutOff && !disk.isStarting && disk.lastWrite > cutOffAt) {
@@ -109,9 +118,10 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'unrelated ensemble'
   }
 
-  // These rules compare the clocks of two machines. If the disk's clock was ahead, an administrator
-  // has to decide again. If it was behind, later writes may be replaced, but they are set aside
-  // first.
+  // The next rules compare the time of the recovery with the times of the disk's writes, and these
+  // come from different clocks. If the disk's times are too late, the recovery may not apply, and
+  // an administrator has to decide again. If they are too early, writes made after the decision may
+  // be replaced, but they are first moved to another folder.
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
   if (termMs > recovery.timeMs) return 'term began after the decision'
   const noticeMs = wasCutOff ? 0 : NOTICE_MS
@@ -119,7 +129,10 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
   return 'covered by the decision'
 }
 
-/** Whether `disk` is known to lack a change of a znode that `other` has acknowledged. */
+/**
+ * Checks whether `disk` is known to lack a znode change that counts as acknowledged on the disk
+ * `other`.
+ */
 export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean {
   const zxid = acknowledgedOf(other, disk)
   const isThere = contains(disk.terms, other.terms, zxid)
@@ -128,9 +141,11 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
 
 /**
  * Returns the zxid up to which the changes on `disk` count as acknowledged, or 0 if there are none.
- * A history that contains this transaction has all those changes. If `towards` is from another
- * ensemble, every change on `disk` counts, because only a leader of the same ensemble can prove
- * that the end of a log was never committed.
+ * A history that contains this transaction has all those changes.
+ *
+ * `towards` is the disk that `disk` is being compared with. If `towards` is from another ensemble,
+ * every change on `disk` counts, even one that isn't known to be committed. Only a leader of the
+ * same ensemble could prove that such a change was never committed.
  */
 export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
@@ -139,14 +154,15 @@ export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
     isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
   if (isOtherEnsemble || lastWrite < committed) return lastWrite
   if (contains(terms, terms, committed) !== false) return committed
-  // The recorded commit belongs to a history that a snapshot has since replaced, so use the end of
-  // the last term before it instead.
+  // `committed` isn't in the disk's history any more, because a snapshot has replaced that history.
+  // Use the last zxid of the newest epoch that ends before `committed` instead.
   return terms.findLast(({ last }) => last < committed)?.last ?? NO_ZXID
 }
 
 /**
- * Whether `disk` lacks a write that a quorum has logged, even if no commit was recorded for it yet.
- * No leader of a later epoch drops such a write, unless an administrator has changed the voters.
+ * Checks whether `disk` lacks the other disk's last write, although a quorum has logged that write.
+ * It doesn't matter whether a commit has been recorded for the write. The leader of a later epoch
+ * always has a write that a quorum has logged, unless an administrator has changed the voters.
  */
 function lacksWriteOfQuorum(
   disk: DiskReport,

@@ -14,8 +14,7 @@ import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 
 /**
- * Builds a configuration in which the voters have the ids from 1, and the observers have the
- * following ids.
+ * Builds a configuration whose members are numbered from 1: first the voters, then the observers.
  */
 export function membership(voters: number, observers: number, groups: string = ''): Membership {
   const lines = [groups]

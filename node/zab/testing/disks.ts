@@ -3,8 +3,9 @@ import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
 
 /**
- * Parses terms from text. `1a:9` is epoch 1 up to counter 9. The letter identifies the epoch's
- * first transaction, and `?` means that it is unknown.
+ * Parses a list of terms, each of which describes one epoch of a member's history. `1a:9` is epoch
+ * 1, whose last zxid has the counter 9. The letter stands for the checksum of the epoch's first
+ * transaction, and `?` means that the checksum is unknown.
  */
 export function termsOf(text: string): Term[] {
   return [...text.matchAll(/(\d+)(.):(\d+)/g)].map(([, epoch, letter = '', counter]) => {

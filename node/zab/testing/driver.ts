@@ -24,7 +24,10 @@ import { emptyState } from './state.ts'
 
 export const TXN: Uint8Array = new Uint8Array(32)
 
-/** Member 1 with the transactions 1:1 and 1:2. A tick is a second, initLimit 10 and syncLimit 5. */
+/**
+ * Returns the `Core` of member 1, whose log holds the transactions 1:1 and 1:2 (epoch:counter). A
+ * tick is one second, initLimit is 10 and syncLimit is 5.
+ */
 export function coreOf(
   options: Partial<ZabOptions> = {},
   config: Membership = membership(3, 1),
@@ -134,7 +137,10 @@ function placeOf({ zxid }: { readonly zxid: Zxid }): string {
   return zxid < 0n ? '' : ` ${place}`
 }
 
-/** The first vote of an Apache member for a candidate with the history of `coreOf`. */
+/**
+ * Builds a vote for `leader`, as an Apache member sends it in the first election round. The
+ * candidate has the same history as the member that `coreOf` creates.
+ */
 export function voteFor(
   leader: PeerId,
   state: keyof typeof SenderState = 'looking',

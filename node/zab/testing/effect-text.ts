@@ -1,4 +1,6 @@
-/** The text of effects in transcripts. */
+/**
+ * Formats the actions of a member (`Effect`) as text for the tests that use scripted-ensemble.ts.
+ */
 import { unreachable } from '../../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
@@ -54,8 +56,8 @@ function stepText(step: Step): string {
 }
 
 /**
- * Describes what a member does for its clients or reports about itself. Returns undefined for an
- * effect that isn't worth a line.
+ * Describes an effect in which a member serves its clients or reports its own state. Returns
+ * undefined for an effect that isn't worth printing.
  */
 export function effectText(effect: Effect): string | undefined {
   switch (effect.do) {

@@ -1,4 +1,7 @@
-/** Handles of learners that have passed through their phases, for tests of one part of a leader. */
+/**
+ * Creates `LearnerHandle`s that are already in a given phase, for tests that cover only one part of
+ * a leader.
+ */
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { LinkId } from '../inputs.ts'
 import { LearnerHandle } from '../learner-handle.ts'

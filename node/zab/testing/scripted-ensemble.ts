@@ -1,14 +1,15 @@
 /**
- * An ensemble in which nothing happens by itself: every message, write and alarm waits until a
- * command lets it go. Transcripts run on it. Commands:
+ * An ensemble in which nothing happens by itself. Every message, disk write and alarm waits until a
+ * command releases it. The transcript tests run on this ensemble. The commands are:
  *
- *   ensemble voters=3 observers=1 last=1=0x100000004,2=0x100000003 epochs=1=2,2=1,3=1   (all
- * stopped)
+ *   ensemble voters=3 observers=1 last=1=0x100000004,2=0x100000003 epochs=1=2,2=1,3=1
+ *     (all members are stopped at first)
  *   start 1 2 | kill 1 | deliver 1->2 3->1 | drop 1->2 | disk 1 | fail 1 | advance 200ms
  *   propose 1 x | reconfig 1 1,2,4o | sync 1 | handover 1 2 | break 1-2 | settle-all | show
  *   meet 1 2 (1 has a new election connection to 2)
  *
- * `settle-all` leaves nothing but alarms. Simplification: a snapshot is only its zxid.
+ * `settle-all` releases all messages and disk writes, but no alarms. For simplicity, a snapshot
+ * consists only of its zxid.
  */
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
 import {
@@ -44,7 +45,7 @@ interface Member {
   readonly alarms: Map<AlarmName, number>
   /** Open links, and the member at the other end of each. */
   readonly links: Map<LinkId, PeerId>
-  /** Token of its latest question to the oracle. */
+  /** The token that identifies this member's latest question to the oracle. */
   question: number
   lastLogged: Zxid
   delivered: Zxid
@@ -79,7 +80,7 @@ export class ScriptedEnsemble {
     return this.#lines
   }
 
-  /** What the disk of a member records. */
+  /** Returns the committed zxid and the ensemble id that are stored on a member's disk. */
   records(id: PeerId): Pick<Member, 'committed' | 'ensembleId'> {
     return this.#member(String(id))
   }
@@ -421,7 +422,7 @@ export class ScriptedEnsemble {
       case 'notify':
         this.#say(`${id} -> ${effect.to.join(',')} ${voteText(effect.notification)}`)
         for (const to of effect.to) {
-          // Only the newest vote counts, so it replaces an unsent one.
+          // Only the newest vote counts, so it replaces any vote that is still in the queue.
           const queue = this.#queueOf(`${id}->${to}`)
           const old = queue.findIndex(message => message.kind === 'vote')
           if (old >= 0) queue.splice(old, 1)

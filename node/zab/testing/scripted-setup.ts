@@ -1,4 +1,4 @@
-/** The `ensemble` command of a scripted ensemble: its members and their data. */
+/** Parses the `ensemble` command of a test script, which describes the members and their data. */
 
 import { type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from '../options.ts'
@@ -9,14 +9,17 @@ export interface Setup {
   readonly isReconfigEnabled: boolean
   readonly hasObserverMasters: boolean
   readonly hasOracle: boolean
-  /** The counter at which a leader ends its epoch (`ZabOptions`). */
+  /** The value of the zxid's counter at which a leader ends its epoch (see `ZabOptions`). */
   readonly lastCounter: number
   /** Bits of Feature. */
   readonly features: number
   readonly epochOf: (id: PeerId) => number
   readonly lastOf: (id: PeerId) => Zxid
   readonly idOf: (id: PeerId) => bigint
-  /** True if the command gives the members no data. They are then marked as new (`initialize`). */
+  /**
+   * True if the `ensemble` command gives the members no data. They are then treated as new, as if
+   * they had the marker file `initialize`.
+   */
   readonly areNew: boolean
 }
 

@@ -30,7 +30,7 @@ import type {
 import type { Certificate } from '../../ports/pki.ts'
 import { type Links, understand } from './links.ts'
 
-/** The content of a claim, or of the pod's own disk if the pod has no claim. */
+/** The content of a member's PVC, or of the pod's own disk if the pod has no PVC. */
 export interface Disk {
   myid: number | undefined
   hasData: boolean
@@ -46,10 +46,10 @@ export interface Disk {
   setAside?: readonly string[]
 }
 
-/** The DNS domain of the pods in this model. It does not follow the pod template. */
+/** The DNS domain of the pods in this model. It is fixed, whatever the pod template says. */
 const DOMAIN = 'zk-headless.apps.svc.cluster.local'
 
-/** Size of a test disk without a claim. */
+/** The size of a simulated disk if the pod has no PVC. */
 const DISK_BYTES: number = 8 * 2 ** 30
 
 export function emptyDisk(): Disk {
@@ -82,7 +82,7 @@ export interface Process {
   readonly diskBytes: () => number | undefined
   readonly mounted: () => Mounted
   readonly links: Links
-  /** The operator's credentials that the member learnt when it started. */
+  /** The operator's credentials, as the member read them when it started. */
   readonly operator: Credentials | undefined
   id: number
   /** Whether a migration was under way when the member started. Members don't re-read this. */
@@ -92,7 +92,10 @@ export interface Process {
   /** How many of the connections own ephemeral znodes. */
   owners?: number
   unreadyUntilMs?: number
-  /** With managed TLS: its own certificate, followed by the CAs that it trusts. */
+  /**
+   * The member's own certificate, followed by the CAs that it trusts. It is set only if the
+   * operator manages TLS.
+   */
   certificates?: readonly Certificate[] | undefined
 }
 
@@ -124,7 +127,8 @@ export class TestEnsemble implements EnsembleApi {
   /** True if a configuration has been proposed but not committed. */
   isReconfiguring: boolean = false
   /**
-   * Whether clients have access. Until they do, the operator may start creating the ensemble anew.
+   * Whether clients have access to the ensemble. Until they do, the operator is allowed to restart
+   * the creation of the ensemble from scratch.
    */
   hasClients: boolean = false
   /** Whether members are cut off from each other. They still answer the operator. */
@@ -135,14 +139,14 @@ export class TestEnsemble implements EnsembleApi {
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
   /** What members report about a second ensemble. */
   heardSplit: string | undefined = undefined
-  /** What members report during a migration. */
+  /** What members report about the old ensemble during a migration. */
   shadow: MemberAnswer['shadow'] = undefined
   /** Connections that members have shed. */
   shedCount: number = 0
   shedOwners: number = 0
   /** Connections that members still had when they stopped. */
   cutCount: number = 0
-  /** The load that a member reports. */
+  /** Returns the load figures that a member includes in its answer to the operator. */
   figures: (process: Process) => Partial<MemberAnswer> = () => ({})
   /** Whether a client of the pod `from` can reconnect to the pod `to`. */
   reaches: (from: string, to: string) => boolean = () => true
@@ -238,7 +242,7 @@ export class TestEnsemble implements EnsembleApi {
     }
   }
 
-  /** These pods form a second ensemble until they stop. The first one leads it. */
+  /** Makes these pods form a second ensemble until they stop. The first pod leads that ensemble. */
   split(pods: readonly string[], disk: Partial<Disk>): void {
     this.#apart = pods.flatMap(pod => this.#running().filter(each => each.pod === pod))
     for (const process of this.#apart) {
@@ -257,8 +261,8 @@ export class TestEnsemble implements EnsembleApi {
   }
 
   /**
-   * Reports members whose TLS or SASL settings are incompatible. Clients would notice that at the
-   * next election at the latest.
+   * Records a violation if two members have incompatible TLS or SASL settings. In a real ensemble,
+   * such a mismatch would affect clients by the next election at the latest.
    */
   #checkLinks(): void {
     const alive = this.#alive()
@@ -329,8 +333,8 @@ export class TestEnsemble implements EnsembleApi {
   }
 
   /**
-   * Tells all members about the last recovery. Each sets aside any data that the recovered member
-   * lacks.
+   * Simulates that all members learn of the last recovery, and adopt the data of the member that it
+   * was run on. A member that has additional data first moves that data to a `set-aside` folder.
    */
   #spreadRecovery(): void {
     const [right] = this.#alive().toSorted(
@@ -345,7 +349,10 @@ export class TestEnsemble implements EnsembleApi {
     }
   }
 
-  /** A random selection with at least `least` members. The others are late. */
+  /**
+   * Returns a random subset of `processes` with at least `least` members. It simulates that a
+   * message reaches only some members in time.
+   */
   #someOf(processes: readonly Process[], least: number): readonly Process[] {
     const chosen = [...processes]
     while (chosen.length > least && this.#random.int(2) === 0) {
@@ -406,7 +413,8 @@ export class TestEnsemble implements EnsembleApi {
     const process = this.#running().find(each => each.address === host)
     if (process === undefined) return Promise.resolve(undefined)
     const answer = this.#answer(process)
-    // Writes that were on their way to this member arrive right after it has answered.
+    // Simulate replication: right after answering, the member catches up with the leader, unless it
+    // is slow or belongs to a second ensemble.
     const { leader } = this
     const isSlow = this.slow.has(process.pod) || this.#apart.includes(process)
     if (leader !== undefined && process.state === 'serving' && !isSlow) {
@@ -493,7 +501,8 @@ export class TestEnsemble implements EnsembleApi {
     if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
     const { disk } = process
     this.recoveries.push(process.pod)
-    // A real recovery derives its epoch from the clock, so zxids no longer fit into a number.
+    // A real recovery derives its epoch from the clock. Use a similarly large epoch, so that the
+    // tests cover zxids that don't fit in a JavaScript number.
     this.epoch += 31_000_000n
     const members = disk.config!.members.map(member => {
       if (voters === undefined) return member
@@ -501,8 +510,8 @@ export class TestEnsemble implements EnsembleApi {
     })
     disk.config = { ...disk.config!, members, version: this.epoch << 32n }
     Object.assign(disk, { recovered: Number(this.epoch), isDiverged: false })
-    // By choosing a member that isn't serving in the ensemble, the administrator gives up the
-    // writes that it lacks.
+    // The administrator may run the recovery on a member that isn't serving in the ensemble, and so
+    // accepts a loss of data. Writes that this member lacks then no longer count as acknowledged.
     if (process.state !== 'serving' || this.#apart.includes(process)) this.acknowledged = disk.zxid
     this.#apart = []
     this.#loseLead()
@@ -606,7 +615,10 @@ export class TestEnsemble implements EnsembleApi {
     return Promise.resolve(count)
   }
 
-  /** Returns the voters that are currently in sync, and the total number of voters. */
+  /**
+   * Returns the pods of the voters that are in sync, and the total number of voters. Returns
+   * undefined if there is no leader.
+   */
   margin(): { readonly synced: readonly string[]; readonly voters: number } | undefined {
     const { leader } = this
     if (leader === undefined) return undefined

@@ -21,12 +21,12 @@ import { TestVolumes } from './volumes.ts'
 
 const EVENTS_MAX = 100
 
-/** Lists of these kinds may be outdated (`staleness`). */
+/** A list request for one of these kinds may return outdated objects (see `staleness`). */
 const SEEN_LATE: ReadonlySet<string> = new Set(['Pod', 'StatefulSet', 'PersistentVolumeClaim'])
 
 type Writable<T> = { -readonly [K in keyof T]: T[K] }
 
-/** An object in the form in which the model can modify it. */
+/** A Kubernetes object with writable fields, so that `TestKube` can modify it. */
 export interface Mutable extends Omit<LiveObject, 'metadata'> {
   apiVersion: string
   kind: string
@@ -47,7 +47,9 @@ export class TestKube implements KubeApi {
    * Returns why a pod with this name is refused, for example by a quota, or undefined to allow it.
    */
   refusePod: (name: string) => string | undefined = () => undefined
-  /** Like `refusePod`, for a quota that counts the pod's resources (nodes.ts). */
+  /**
+   * Like `refusePod`, but also gets the pod's template. nodes.ts uses it to simulate a CPU quota.
+   */
   checkQuota: (name: string, template: JsonObject) => string | undefined = () => undefined
   listQuotas: () => readonly LiveObject[] = () => []
   /**
@@ -60,7 +62,7 @@ export class TestKube implements KubeApi {
   /** The answer to every eviction. If undefined, the PodDisruptionBudgets decide. */
   evictionError: KubeAnswer | undefined = undefined
   readonly volumes: TestVolumes = new TestVolumes()
-  /** Lists of pods and sets may lack this many of the latest changes. */
+  /** A list of pods, StatefulSets or PVCs may be out of date by up to this many changes. */
   staleness: number = 0
   /**
    * One in this many writes fails with a conflict, as if another client had been faster. With 0,
@@ -70,11 +72,17 @@ export class TestKube implements KubeApi {
   nowMs: number = 1_795_000_000_000
   readonly #random: Random
   readonly #past: Map<string, LiveObject>[] = []
-  /** Events of the controllers, newest last. */
+  /** The Kubernetes Events that the simulated controllers have recorded, newest last. */
   readonly #told: LiveObject[] = []
-  /** Retries of pod creation, by uid of the set. */
+  /**
+   * The backoff state of each StatefulSet that has failed to create a pod, by the StatefulSet's
+   * uid.
+   */
   readonly #tries = new Map<string, { of: string; pauseMs: number; nextMs: number }>()
-  /** The uids of pools whose `replicas` field has no manager besides the operator. */
+  /**
+   * The uids of the ZkObservers resources in which the operator is the only field manager of
+   * `replicas`.
+   */
   readonly #ownReplicas = new Set<string>()
   #version = 0
 
@@ -107,7 +115,10 @@ export class TestKube implements KubeApi {
     return Promise.resolve(found.map(structured))
   }
 
-  /** The present state or, with `staleness`, sometimes an earlier one. */
+  /**
+   * Returns the objects that a list request sees. If `staleness` is set, it sometimes returns an
+   * earlier state.
+   */
   #visibleObjects(kind: string): ReadonlyMap<string, LiveObject> {
     if (!SEEN_LATE.has(kind) || this.staleness === 0 || this.#random.int(4) > 0) return this.objects
     return (
@@ -217,7 +228,7 @@ export class TestKube implements KubeApi {
     return Promise.resolve(about)
   }
 
-  // --- what the world does ---
+  // --- actions of users, controllers and kubelets ---
 
   create(manifest: Manifest): Mutable {
     const uid = `uid-${this.#version + 1}`
@@ -268,7 +279,10 @@ export class TestKube implements KubeApi {
     return this.all(kind).find(object => object.metadata.name === name)
   }
 
-  /** Changes an object on behalf of the model itself. */
+  /**
+   * Changes an object directly, without an API call. It gets a new resourceVersion if anything has
+   * changed.
+   */
   update(object: Mutable, change: () => void): void {
     const before = JSON.stringify(object)
     change()
@@ -305,7 +319,10 @@ export class TestKube implements KubeApi {
     }
   }
 
-  /** One round of the Deployment controller, for at most one pod and the strategy Recreate. */
+  /**
+   * Runs the simulated Deployment controller once. It supports at most one pod per Deployment, and
+   * only the Recreate strategy.
+   */
   runDeployments(): void {
     for (const owner of this.all('Deployment')) {
       const template = structured(objectAt(owner, 'spec', 'template'))
@@ -325,8 +342,8 @@ export class TestKube implements KubeApi {
   }
 
   /**
-   * Whether the controller tries to create pods now. After a refusal it backs off, unless the
-   * StatefulSet changes.
+   * Checks whether the StatefulSet controller should try to create pods now. After a pod has been
+   * refused, the controller backs off until a delay has passed or the StatefulSet changes.
    */
   #isTried({ metadata, spec }: Mutable): boolean {
     const known = this.#tries.get(metadata.uid)
@@ -341,8 +358,8 @@ export class TestKube implements KubeApi {
   }
 
   /**
-   * Maintains the revisions for `kubectl rollout undo`. Of those that no pod uses, it keeps
-   * `revisionHistoryLimit`.
+   * Maintains the ControllerRevisions that `kubectl rollout undo` needs. It keeps at most
+   * `revisionHistoryLimit` unused revisions.
    */
   #keepRevision(set: Mutable, name: string): void {
     const { namespace } = set.metadata
@@ -368,7 +385,7 @@ export class TestKube implements KubeApi {
     )
   }
 
-  /** Claims that the pod's StatefulSet made for it. */
+  /** Returns the PVCs that the pod's StatefulSet created for the pod. */
   claimsOf(pod: Mutable): Mutable[] {
     const set = pod.metadata.ownerReferences?.[0]?.name ?? ''
     return listAt(this.find('StatefulSet', set), 'spec', 'volumeClaimTemplates').flatMap(
@@ -387,7 +404,7 @@ export class TestKube implements KubeApi {
     for (const claim of listAt(set, 'spec', 'volumeClaimTemplates')) {
       const claimName = `${textAt(claim, 'metadata', 'name')}-${podName}`
       const found = this.find('PersistentVolumeClaim', claimName)
-      // A deleted claim disappears together with the pod that uses it.
+      // A PVC that is being deleted remains until the pod that uses it is gone.
       const isGone = found?.metadata.deletionTimestamp !== undefined && known === undefined
       if (found !== undefined && !isGone) continue
       if (found !== undefined) this.delete(found)
@@ -451,7 +468,10 @@ export class TestKube implements KubeApi {
     }
   }
 
-  /** Grows each claim to the size that it last requested, and then its file system. */
+  /**
+   * Simulates volume expansion. Each PVC's volume grows to the requested size, and then its file
+   * system grows.
+   */
   runClaims(): void {
     for (const claim of this.all('PersistentVolumeClaim')) {
       const { name } = claim.metadata
@@ -484,7 +504,11 @@ export class TestKube implements KubeApi {
     this.#touch(found)
   }
 
-  /** Returns the `replicas` that a pool keeps if the operator's manifest omits the field. */
+  /**
+   * Returns the `replicas` that a ZkObservers resource gets if the operator applies a manifest
+   * without that field. The value falls back to 1 if the operator was the field's only manager.
+   * Otherwise it stays the same.
+   */
   #holdReplicas({ metadata: { uid }, spec }: Mutable, manifest: Manifest): object {
     if (manifest.kind !== 'ZkObservers') return {}
     const isNamed = objectAt(manifest, 'spec')['replicas'] !== undefined
@@ -536,8 +560,9 @@ function revisionOf(pod: Mutable): string {
 }
 
 /**
- * The answer to a patch with the wrong uid. The API server treats that as a change of an immutable
- * field, whereas for a deletion it is a failed precondition.
+ * Returns the API server's response to a patch with the wrong uid. The API server reports an
+ * attempt to change an immutable field. (For a delete with the wrong uid, it reports a failed
+ * precondition.)
  */
 function otherUid({ kind, metadata: { name } }: Mutable, uid: string): KubeAnswer {
   const message = `Invalid value: "${uid}": field is immutable`
@@ -558,8 +583,9 @@ function noBudget({ metadata: { name } }: Mutable, needed: number, healthy: numb
 }
 
 /**
- * Fails as the API server does when an apply leaves a variable with both `value` and `valueFrom`.
- * That can happen because server-side apply merges variables by name with those of other clients.
+ * Simulates the API server's refusal of an environment variable that has both `value` and
+ * `valueFrom`. A server-side apply can produce such a variable if another client has set a variable
+ * with the same name, because the two are merged.
  */
 function checkVariables(found: Mutable, manifest: Manifest): void {
   const envOf = (set: unknown): readonly unknown[] =>
@@ -624,7 +650,7 @@ function structured<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(structured) as T
   const copy: Record<string, unknown> = {}
-  // Unlike Object.entries, this makes no array for each field.
+  // Use `for...in` because `Object.entries` would allocate an array for each field.
   for (const key in value) {
     const inner: unknown = value[key]
     if (inner !== undefined) copy[key] = structured(inner)

@@ -45,7 +45,7 @@ export class TestNodes {
     return this.#cpus.size > 0
   }
 
-  /** Adds one node without a zone for each number of CPUs. */
+  /** Adds one node for each argument, with that many CPUs. The nodes have no zone. */
   add(...sizes: readonly number[]): void {
     this.addInZone(undefined, ...sizes)
   }
@@ -117,7 +117,10 @@ export class TestNodes {
     this.#kube.setStatus(pod, { phase: 'Pending', conditions, nominatedNodeName })
   }
 
-  /** The pods on a node, and the other pods for which the scheduler is making room there. */
+  /**
+   * Returns the pods that run on a node, and the pending pods other than `pod` for which the
+   * scheduler is making room on that node.
+   */
   #claimantsOf({ metadata: { name } }: Mutable, pod: Mutable): readonly Mutable[] {
     const nominated = this.podsOn(undefined).filter(
       each => each !== pod && textAt(each, 'status', 'nominatedNodeName') === name,

@@ -33,7 +33,10 @@ export class TestPki implements Pki {
     return Promise.resolve({ key, certificate: `cert ${key} ${by.key} ${fromMs} ${untilMs}\n` })
   }
 
-  /** A member's own certificate, followed by the CAs that it trusts. Undefined if it is unusable. */
+  /**
+   * Returns a member's own certificate from a Secret, followed by the CAs that the member trusts.
+   * Returns undefined if the Secret is unusable.
+   */
   load(secret: unknown): readonly Certificate[] | undefined {
     const [own] = this.read(secretText(secret, 'tls.crt'))
     const trusted = this.read(secretText(secret, 'ca.crt'))

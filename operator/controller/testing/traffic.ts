@@ -16,11 +16,13 @@ export class Traffic {
   readLatencyMs: number | undefined = undefined
   /** Overrides parts of the load that a member reports. */
   unusual: (member: Process) => Partial<MemberLoad> = () => ({})
-  /** Each size that the pool `zk` has had. */
+  /** The successive sizes of the observer pool `zk`. */
   readonly sizes: number[] = []
   readonly #clients: number
 
-  /** A settled cluster, with the clients spread evenly. */
+  /**
+   * Creates a cluster, waits until it has settled, and spreads the clients evenly over its members.
+   */
   static async begin(
     spec: JsonObject,
     clients: number = 300,
@@ -61,7 +63,10 @@ export class Traffic {
     return this.writes + (this.reads * connections) / this.#clients
   }
 
-  /** Reconciles as often as the operator asks for, and calls `beforePass` each time. */
+  /**
+   * Runs the operator for `seconds` of simulated time, with the pauses that it requests. Calls
+   * `beforePass` before each reconciliation.
+   */
   async run(seconds: number, beforePass: () => void = () => {}): Promise<void> {
     const { world, sizes } = this
     for (const endMs = world.kube.nowMs + seconds * 1000; world.kube.nowMs < endMs; ) {

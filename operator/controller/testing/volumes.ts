@@ -1,6 +1,7 @@
 /**
- * Volumes of the model: which sizes the API server lets a claim request, how the resizer and
- * kubelets handle them, and how they report it.
+ * Simulates volumes for the tests. It models which sizes the API server lets a
+ * PersistentVolumeClaim request, and how the resizer and the kubelets carry out and report a
+ * resize.
  */
 
 import { KubeError } from '../../../lib/kubernetes/errors.ts'
@@ -13,26 +14,32 @@ import type { LiveObject } from '../../ports/kube-api.ts'
 interface Growth {
   readonly size: string
   readonly sinceMs: number
-  /** The pod that had the volume mounted when it began to grow. */
+  /** The uid of the pod that was using the volume when the volume began to grow. */
   readonly pod: string
   /** True if the storage has grown, but the file system hasn't yet. */
   readonly isAtNode: boolean
 }
 
 export class TestVolumes {
-  /** Whether the class of the claims allows them to grow. */
+  /** Whether the StorageClass of the PersistentVolumeClaims allows them to grow. */
   allowsGrowth: boolean = true
-  /** How long a mounted file system takes to grow. With Infinity, it only grows for a new pod. */
+  /**
+   * How long a mounted file system takes to grow. With Infinity, it doesn't grow until a new pod
+   * mounts it.
+   */
   growthMs: number = 0
   /** Why the storage can't grow, for example a full pool or a quota. Undefined if it can. */
   poolError: string | undefined
-  /** If false, the driver keeps trying after `poolError`, and only events report the error. */
+  /**
+   * Whether the storage driver gives up when `poolError` is set. If false, the driver keeps trying,
+   * and the error appears only in Kubernetes Events.
+   */
   isPoolErrorFinal: boolean = true
   /** Why the driver can't grow any file system, mounted or not. Undefined if it can. */
   nodeError: string | undefined
   /**
-   * The resizer retries after this time, which resets the time of the claim's
-   * FileSystemResizePending condition.
+   * How long the resizer waits before it retries after a `nodeError`. Each retry resets the
+   * timestamp of the PVC's FileSystemResizePending condition.
    */
   triesAgainMs: number = 300_000
   /** Whether new claims get volumes. */
@@ -60,7 +67,8 @@ export class TestVolumes {
       const message = 'spec is immutable after creation except resources.requests for bound claims'
       throw new KubeError('Invalid', `${name}: ${message}`)
     }
-    // A request may only be lowered to more than the present capacity.
+    // A claim may lower its requested size only if the new size is still above its current
+    // capacity.
     if (bytes < now && bytes <= (has ?? 0)) {
       throw new KubeError('Invalid', `${name}: field can not be less than status.capacity`)
     }
@@ -78,7 +86,10 @@ export class TestVolumes {
     return nodeError.includes('FailedPrecondition')
   }
 
-  /** The status of a claim that is mounted for `pod`, after one more round. */
+  /**
+   * Advances the simulation of a claim by one step, and returns the claim's new status. `pod` is
+   * the uid of the pod that has mounted the claim.
+   */
   statusOf(claim: LiveObject, pod: string, nowMs: number): Record<string, unknown> {
     const wanted = this.#sizeInWork(claim)
     const has = textAt(claim, 'status', 'capacity', 'storage')
@@ -94,8 +105,9 @@ export class TestVolumes {
   }
 
   /**
-   * The size to which the volume is growing. Once the storage has grown, the node grows the file
-   * system to match, even if the claim now requests less.
+   * Returns the size to which the volume is growing. That is normally the size that the PVC
+   * requests. But once the underlying storage has grown, the file system grows to match it, even if
+   * the PVC now requests less.
    */
   #sizeInWork(claim: LiveObject): string {
     const known = this.#growing.get(claim.metadata.uid)
@@ -104,7 +116,10 @@ export class TestVolumes {
     return known?.isAtNode === true && isLess ? known.size : wanted
   }
 
-  /** The status of a claim that is still growing, or undefined once it has grown. */
+  /**
+   * Returns the status fields of a claim whose volume is still growing, or undefined if the volume
+   * has finished growing.
+   */
   #growthOf(
     { metadata: { uid } }: LiveObject,
     size: string,

@@ -47,7 +47,9 @@ export class TestWorld {
   readonly pki: TestPki = new TestPki()
   readonly plans: Plan[] = []
   readonly log: string[] = []
-  /** Clusters that a reconciliation did not find. */
+  /**
+   * The names of the ZkClusters that no longer existed when the operator tried to reconcile them.
+   */
   readonly gone: string[] = []
   /** The disks, by the uid of their claim, or of their pod if it has no claim. */
   readonly #disks = new Map<string, Disk>()
@@ -63,8 +65,8 @@ export class TestWorld {
   /** Pods whose kubelets don't update the mounted Secrets. */
   staleMounts: ReadonlySet<string> = new Set<string>()
   /**
-   * The total time during which some pair of members with managed TLS couldn't have opened a
-   * connection.
+   * The total time during which some pair of members couldn't have opened a TLS connection to each
+   * other. It applies to certificates that the operator manages.
    */
   distrustMs = 0
   /** The number of API calls until the operator crashes, or undefined for no crash. */
@@ -184,7 +186,10 @@ export class TestWorld {
     return false
   }
 
-  /** Deletes the cluster and all that it owns, and creates it again. Claims stay. */
+  /**
+   * Deletes the cluster and its objects, except for the PersistentVolumeClaims, and then creates
+   * the cluster again.
+   */
   remake(spec: JsonObject): void {
     for (const object of this.kube.objects.values()) {
       if (object.kind !== 'PersistentVolumeClaim' && object.kind !== 'Pod') this.kube.delete(object)
@@ -196,7 +201,10 @@ export class TestWorld {
     this.#create(spec)
   }
 
-  /** Deletes the cluster, if it exists, and creates it again before its old objects are gone. */
+  /**
+   * Deletes the ZkCluster, if it exists, and creates it again at once, while the old cluster's
+   * Kubernetes objects still exist.
+   */
   replace(spec: JsonObject): void {
     const old = this.kube.find('ZkCluster', 'zk')
     if (old !== undefined) this.kube.delete(old)
@@ -204,8 +212,9 @@ export class TestWorld {
   }
 
   /**
-   * Replaces the world by what a backup tool restores from namespace `from`: the ZkCluster and
-   * objects of these kinds, with new uids and without owners or status.
+   * Simulates restoring a backup that was taken in the namespace `from`. Only the ZkCluster, the
+   * PersistentVolumeClaims and objects of the given `kinds` are restored. They get new uids, and
+   * have no owners or status.
    */
   copy(from: string, kinds: readonly string[]): void {
     const moved = (text: string): string => text.replaceAll('.apps.svc.', `.${from}.svc.`)
@@ -230,7 +239,10 @@ export class TestWorld {
     if (pod !== undefined) this.#snapshots.set(name, { ...this.#diskOf(pod) })
   }
 
-  /** Deletes the cluster, all that it owned and its claims, and creates another one. */
+  /**
+   * Deletes the cluster and all its objects, including the PersistentVolumeClaims, and then creates
+   * a new cluster.
+   */
   begin(spec: JsonObject): void {
     for (const claim of this.kube.all('PersistentVolumeClaim')) this.kube.delete(claim)
     this.remake(spec)
@@ -241,8 +253,8 @@ export class TestWorld {
   }
 
   /**
-   * Creates a Secret like those of cert-manager, with an additional keytab. If `authority` is
-   * empty, most members can't use it.
+   * Creates a Secret like those of cert-manager, with an additional keytab. `authority` is the
+   * content of `ca.crt`. If it is empty, members that need a CA can't use the Secret.
    */
   issue(name: string, authority: string = 'Y2E='): void {
     this.revoke(name)
@@ -268,7 +280,7 @@ export class TestWorld {
     if (pod !== undefined) this.kube.terminate(pod)
   }
 
-  /** A voter loses its disk, and its pod too. */
+  /** Simulates the loss of a voter's disk by deleting its PersistentVolumeClaim and its pod. */
   loseDisk(ordinal: number): void {
     const claim = this.kube.find('PersistentVolumeClaim', `data-zk-${ordinal}`)
     if (claim !== undefined) {
@@ -364,7 +376,10 @@ export class TestWorld {
     return name === undefined ? undefined : this.pki.load(this.kube.find('Secret', name))
   }
 
-  /** Each member notices a change at its own time, and ignores files that it can't use. */
+  /**
+   * Simulates members that reload their certificates. Each member notices a change at a random
+   * time, and ignores files that it can't use.
+   */
   #reloadCertificates(elapsedMs: number): void {
     const members = [...this.ensemble.processes.values()].filter(each => each.certificates)
     for (const member of members) {
@@ -396,7 +411,8 @@ export class TestWorld {
 
   #diskOf(pod: Mutable): Disk {
     const volume = listAt(pod, 'spec', 'volumes').find(each => textAt(each, 'name') === 'data')
-    // An earlier cluster may have left a claim with this name.
+    // Use the PVC only if the pod has no `data` volume of its own. Otherwise a PVC with this name
+    // may have been left by an earlier cluster.
     const claim =
       volume === undefined
         ? this.kube.find('PersistentVolumeClaim', `data-${pod.metadata.name}`)

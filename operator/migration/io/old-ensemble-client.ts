@@ -16,8 +16,9 @@ export const OLD_ENSEMBLE: OldEnsembleApi = {
         return { ok: true }
       } catch (error) {
         if (!(error instanceof ZkError)) throw error
-        // A leader that loses its vote closes its connections, so a lost connection isn't treated
-        // as a failure. The next reconciliation sees whether the change was applied.
+        // If the reconfig takes away the leader's vote, the leader closes its connections. So a
+        // lost connection isn't treated as a failure. The next reconciliation sees whether the
+        // change was applied.
         return error.code === 'connectionLoss' ? { ok: true } : { ok: false, reason: error.code }
       }
     }),

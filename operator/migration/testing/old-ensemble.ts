@@ -1,4 +1,7 @@
-/** The old members of a migration, as processes of the model that have no pods. */
+/**
+ * Simulates the old members of a migration. In the test model of the ensemble, they are processes
+ * without pods.
+ */
 
 import type { OldQuestions, OldSettings } from '../../../client/migration/old-ensemble.ts'
 import { textOfBase64 } from '../../../lib/wire/base64.ts'
@@ -86,7 +89,8 @@ export class TestOldEnsemble implements OldEnsembleApi {
   }
 
   /**
-   * Restarts these members with their original configuration, to which Apache gives a new version.
+   * Restarts these members with their original configuration. That configuration gets a new
+   * version, as it does in Apache.
    */
   forget(pods: readonly string[]): void {
     const version = (this.#ensemble.epoch + 1n) << 32n

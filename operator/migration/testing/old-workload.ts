@@ -1,4 +1,7 @@
-/** The objects of Bitnami's chart, for the old members of the model. */
+/**
+ * Simulates the Kubernetes objects of Bitnami's Helm chart, which runs the old members in migration
+ * tests.
+ */
 import { KINDS } from '../../api/kinds.ts'
 import type { Labels, Manifest } from '../../api/manifest.ts'
 import { formatTime } from '../../api/time.ts'

@@ -76,7 +76,10 @@ export function planOf(observed: Observed): Plan {
   return plan(observed, desire(inputOf(observed)), new Set())
 }
 
-/** The step of one rule, in a few words. */
+/**
+ * Returns a function that runs one rule of the planner, and describes the resulting step in a few
+ * words.
+ */
 export function stepOf(rule: Rule): (observed: Observed) => string | undefined {
   return observed => {
     const step = rule({ observed, desired: desire(inputOf(observed)), gate: gate(observed) })
@@ -125,7 +128,7 @@ function cluster(change: (before: ZkCluster) => Partial<ZkCluster>): Edit {
   })
 }
 
-/** A merge patch: null removes a field. */
+/** Changes the cluster's spec with a merge patch, in which null removes a field. */
 export function spec(patch: JsonObject): Edit {
   return cluster(before => ({ spec: testCluster(merged(objectAt(before.spec), patch)).spec }))
 }
@@ -200,7 +203,10 @@ export function set(change: Partial<ObservedStatefulSet>, name: string = 'zk'): 
   }
 }
 
-/** An object of this cluster, unless `change` says otherwise. `key` is `Kind/name`. */
+/**
+ * Adds a Kubernetes object to the observed state. `key` is `Kind/name`. The object belongs to this
+ * cluster, unless `change` overrides that.
+ */
 export function object(
   key: string,
   change: Partial<ObservedObject> = {},
@@ -215,7 +221,10 @@ export function secret(name: string, ...keys: readonly string[]): Edit {
   return observed => ({ ...observed, secrets: new Map(observed.secrets).set(name, new Set(keys)) })
 }
 
-/** Replaces the pools by one with the name p, which has `running` ready observers. */
+/**
+ * Replaces all observer pools with a single pool named `p`. `running` is its number of ready
+ * observers.
+ */
 export function pool(
   running: number,
   wanted: JsonObject = {},
@@ -257,7 +266,10 @@ export function config(voters: readonly number[], observers: readonly number[] =
   return all(seen({ committed: parseMembership(membership, true) }), answer('all', { membership }))
 }
 
-/** Simulates that the operator has applied all objects for the edits so far. */
+/**
+ * Simulates the state after the operator has applied all Kubernetes objects that the preceding
+ * edits call for.
+ */
 export const APPLIED: Edit = observed => {
   const edits = allObjects(observed, desire(inputOf(observed))).map(each =>
     object(`${each.kind}/${each.metadata.name}`, {
@@ -267,7 +279,7 @@ export const APPLIED: Edit = observed => {
   return all(...edits)(observed)
 }
 
-/** Simulates a new ZkCluster that finds the claims of an earlier one. */
+/** Simulates a new ZkCluster that finds the PersistentVolumeClaims of an earlier ZkCluster. */
 export const NO_MEMBERS: Edit = all(
   seen({
     pods: [],
@@ -284,7 +296,7 @@ export const ON_DELETE: Edit = spec({ update: { strategy: 'OnDelete' } })
 export const PAUSED: Edit = spec({ paused: true })
 export const NO_CPU = 'Unschedulable: 0/3 nodes are available: 3 Insufficient cpu.'
 
-/** The status has had this condition for `seconds`. */
+/** Gives the cluster's status a single condition, which last changed `seconds` ago. */
 export function since(
   seconds: number,
   type: string,

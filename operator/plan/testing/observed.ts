@@ -8,7 +8,10 @@ import type { Observed } from '../../ports/observed.ts'
 import { gate } from '../gate.ts'
 import type { World } from '../world.ts'
 
-/** What the operator sees of a healthy cluster. Tests of a single rule change one detail of it. */
+/**
+ * Returns what the operator observes of a healthy cluster. A test of a single rule starts from this
+ * observation and changes one detail.
+ */
 export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observed> {
   return await observedIn(await settled(spec))
 }
@@ -20,7 +23,7 @@ export async function observedIn({ kube, ensemble, old, pki }: TestWorld): Promi
   return observed
 }
 
-/** The input of a single rule. */
+/** Builds the input for a single planning rule. */
 export function worldOf(observed: Observed): World {
   return { observed, desired: desire(testInput(observed.cluster)), gate: gate(observed) }
 }
