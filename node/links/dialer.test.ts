@@ -136,6 +136,12 @@ const CASES: [title: string, string[][], Record<string, Behaviour>, outcome: str
     { a: { ...NEAR, handshake: 'fails' }, b: FAR },
     'b at 301',
   ],
+  [
+    'a silent fallback hides no failed handshake, as behind a proxy whose member is not ready',
+    [['a+::b']],
+    { a: { ...NEAR, handshake: 'fails' }, '::b': SILENT },
+    'bad certificate at 401',
+  ],
 ]
 
 for (const [title, candidates, network, outcome] of CASES) {

@@ -97,6 +97,11 @@ interface Route {
    * undefined until the name is resolved.
    */
   ips: readonly string[] | undefined
+  /**
+   * How long to wait for the remaining IP addresses after a handshake has failed. A proxy accepts
+   * connections even while its member doesn't listen, so that failure is treated like a refusal.
+   */
+  limitMs?: number
   hasFailed: boolean
 }
 
@@ -131,6 +136,9 @@ class DialAttempt<Socket> {
     if (this.#routes.every(({ hasFailed }) => hasFailed)) this.#fail()
     for (const route of this.#routes) {
       if (route.hasFailed) continue
+      if (route.limitMs !== undefined) {
+        this.#after(route.startAfterMs + route.limitMs, () => this.#giveUp(route))
+      }
       if (route.startAfterMs === 0) this.#resolve(route)
       else this.#after(route.startAfterMs, () => this.#resolve(route))
     }
@@ -207,6 +215,7 @@ class DialAttempt<Socket> {
       this.#failures.push(failure)
       this.cancel()
       route.ips = route.ips?.filter(ip => ip !== target.ip)
+      route.limitMs = fallbackLimitMs([target.ip, ...(route.ips ?? [])], this.#options)
       this.start()
     }
     const abandon = this.#request.transport(target, {
