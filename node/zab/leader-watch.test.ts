@@ -69,6 +69,14 @@ test('after an outage of the whole network, the leader gets as long again to rec
   deepEqual([after(DOUBTS), after(LOOKS)], [18_000, 8000])
 })
 
+test('the same holds for an outage that delays the first answer by only half a second', () => {
+  const after = (answersFromMs: number) => {
+    const { leavesAfterMs, watch } = watching()
+    return leavesAfterMs(ms => ms >= answersFromMs && watch.onNotification(3, DOUBTS))
+  }
+  deepEqual([after(2000), after(2500)], [4000, 7000])
+})
+
 test('so does a leader that answers on the election connection while its link is silent', () => {
   const { leavesAfterMs, watch } = watching()
   const answers = (): boolean =>

@@ -177,9 +177,8 @@ export class LeaderWatch {
     }
     this.#silentChecks++
     if (!this.doubts) return false
-    if (this.#silentChecks >= DOUBT_CHECKS + ANSWER_CHECKS && this.#isCutOff) {
-      this.#outageChecks = this.#silentChecks
-    }
+    // The other voters were first asked at `DOUBT_CHECKS`, and should have answered by now.
+    if (this.#silentChecks > DOUBT_CHECKS && this.#isCutOff) this.#outageChecks = this.#silentChecks
     if (this.#isGivenUp) return true
     this.#ask()
     return false
