@@ -96,7 +96,7 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
   const answer = useAnswer(props, from)
   const { total = 0, rows = [], missing = [], unconnected = 0 } = answer ?? {}
   return (
-    <section class="panel">
+    <section class="panel" aria-label={title}>
       <header class="tools">
         <h1>
           {title}{' '}
