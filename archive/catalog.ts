@@ -136,10 +136,10 @@ interface Growing extends Window {
 type Found = ReadonlyMap<Named, Listed>
 
 /**
- * Returns the latest point in time that can be restored with an object. That is normally the time
- * in the object's name. However, a full copy or a mark (the record of an idle period) can't cover
- * any time after its upload. So if its name has a time that is more than CLOCK_SKEW_MS after the
- * upload, a clock was wrong, and the upload time is returned instead.
+ * Returns the latest point in time that an archive object covers. That is normally the time in the
+ * object's name. But a full copy or a mark (the record of an idle period) can't cover any time
+ * after its upload. If the time in its name is more than CLOCK_SKEW_MS after the upload, a clock
+ * was wrong, so the upload time is returned instead.
  */
 function reachMs(named: Named, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
@@ -149,10 +149,10 @@ function reachMs(named: Named, found: Found): number {
 }
 
 /**
- * Returns a function that gives the time at which the tree was in the state that a full copy holds.
- * This is usually the time in the copy's name. But that time may come from a clock that was behind.
- * So the result is never earlier than the time of any segment or copy that precedes this copy. For
- * those objects, the earlier of two times is used: the time in the name, or the time of the upload.
+ * Returns a function that gives the time of the state in a full copy. This is usually the time in
+ * the copy's name. But the clock that supplied that time may have been behind. So if a preceding
+ * segment or full copy has a later time, that later time is returned. A preceding object counts
+ * with the time in its name, or with its upload time if that is earlier.
  */
 function momentsOf(
   copies: readonly Copy[],
@@ -222,9 +222,9 @@ function contentsOf(
   const folder = `${location}/${ROOT}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
-  // Collect the zxids at which the timeline's segments, marks and windows start. A window is an
-  // unbroken run of transactions. If something starts after the end of a window, the transactions
-  // in between were lost.
+  // Look for lost transactions. A window is an unbroken run of transactions. If a segment, a mark
+  // (the record of an idle period) or another window starts after a window has ended, the
+  // transactions in between were lost. So collect the zxids at which those start.
   const starts = [
     ...segments.map(({ after }) => after),
     ...marks.map(mark => mark.zxid),

@@ -102,9 +102,8 @@ export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoic
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
   const what = targetText(target)
-  // Two timelines may both contain the requested time, although one ends at an earlier zxid than
-  // the other begins. This happens only if a clock was wrong. The user then has to choose the
-  // timeline.
+  // Two timelines with separate zxid ranges can both contain the requested time only if a clock was
+  // wrong. The user then has to choose between them.
   const isAcrossGap =
     target.kind === 'time' && holders.some(a => holders.some(b => a.end < b.start))
   if (isAcrossGap || new Set(holders.map(({ history }) => history)).size > 1) {

@@ -8,7 +8,7 @@ import type { HeaderFields } from './records.ts'
 /** The data about a timeline that is needed to work out which timelines it continues. */
 export interface Described {
   readonly name: string
-  /** The timeline's header, or undefined if its records are lost or unreadable. */
+  /** The timeline's header, or undefined if it is lost or unreadable. */
   readonly header: HeaderFields | undefined
   /** The lowest and the highest zxid in the names of the timeline's stored objects. */
   readonly start: Zxid
@@ -30,8 +30,8 @@ export interface Descent extends Described {
    */
   readonly history: string
   /**
-   * Maps the name of each predecessor to the last zxid that the predecessor had when this timeline
-   * began.
+   * The earlier timelines that this timeline continues, by name. The value is the last zxid that
+   * the earlier timeline had when this one began.
    */
   readonly follows: ReadonlyMap<string, Zxid>
 }
@@ -39,23 +39,24 @@ export interface Descent extends Described {
 /** Only a restore or a recovery produces an epoch this high. */
 export const RESTORED_EPOCH_MIN = 10_000
 /**
- * After a new timeline has begun, a second archiver may still write to the parent timeline that its
- * ensemble is idle. Such a record is called a mark. Marks within this time don't count as proof
- * that the parent's ensemble kept serving.
+ * An archiver writes marks to record that its ensemble is idle. Shortly after a new timeline has
+ * begun, a second archiver may still write a mark to the parent timeline. So for this long after
+ * the new timeline begins, a mark doesn't prove that the parent's ensemble kept serving.
  */
 const LATE_MARK_MS = 15_000
 
 /**
- * Whether the timeline has an owner record. Older archivers didn't write owner records. They stored
- * only the name of a parent timeline, and that parent could have been written for another ensemble.
+ * Checks whether the timeline has an `OwnerRecord`, which older archivers didn't write. Those
+ * archivers stored only the name of a parent timeline, and that parent may belong to another
+ * ensemble.
  */
 export function hasOwnerRecord({ header }: Described): boolean {
   return header?.generation !== undefined
 }
 
 /**
- * Returns the timelines, each with its generation, history id and predecessors added. A timeline
- * comes after its predecessors in the result.
+ * Returns the timelines with the fields of `Descent` added, which say how each timeline relates to
+ * the others. In the result, a timeline comes after the timelines that it continues.
  */
 export function byDescent<T extends Described>(timelines: readonly T[]): readonly (T & Descent)[] {
   const waiting = new Map(timelines.map(each => [each.name, each]))
@@ -74,7 +75,8 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
 
 /**
  * Compares two timelines for sorting. Two archivers of one ensemble must agree on which timeline is
- * the last. So both must get the same order, even while they are adding to their timelines.
+ * the last. So the order must be the same for both archivers, even while their timelines keep
+ * growing.
  */
 function compare(a: Descent, b: Descent): number {
   return (
@@ -111,9 +113,10 @@ function descentOf(
 }
 
 /**
- * Whether `later` is a successor of `earlier`. If both have the same `history` id, the timeline
- * that reaches the higher zxid is the successor. Otherwise `later` must have recorded `earlier` as
- * a predecessor, and `earlier` must not have grown since that was recorded.
+ * Checks whether the timeline `later` continues the timeline `earlier`. If both have the same
+ * `history` id, the timeline that reaches the higher zxid continues the other. If the ids differ,
+ * `later.follows` must list `earlier`, and `earlier` must not have grown beyond the zxid that is
+ * listed there.
  */
 export function succeeds(later: Descent, earlier: Descent): boolean {
   const owner = earlier.header?.owner
@@ -127,8 +130,9 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
 
 /**
  * Checks whether the ensemble of a parent timeline (second argument) kept serving after the child
- * timeline (first argument) began. This is judged by the time of the parent's last mark. An
- * archiver keeps writing marks while its ensemble is idle.
+ * timeline (first argument) began. While an ensemble is idle, its archiver keeps writing records
+ * called marks. So the time of the parent's last mark shows that its ensemble was still serving
+ * then.
  */
 function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   if (header?.parent?.timeline !== name) return false
@@ -137,14 +141,17 @@ function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
   )
 }
 
-/** Returns the timeline that replaced the timeline `name` when a user took over the archive. */
+/**
+ * Returns the timeline that replaced the timeline `name`. Timelines are replaced when a user lets
+ * an ensemble take over the archive.
+ */
 export function replacementOf<T extends Descent>(all: readonly T[], name: string): T | undefined {
   return all.findLast(({ header }) => header?.replaces?.includes(name))
 }
 
 /**
- * Returns the timelines that have no successor. If there is more than one, the archive holds
- * several independent lines of timelines.
+ * Returns the timelines that no other timeline continues or replaces. If there are several, the
+ * archive holds backups that are independent of each other.
  */
 export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
   const replaced = new Set(all.flatMap(({ header }) => header?.replaces ?? []))

@@ -163,16 +163,16 @@ export class DirectoryHistory implements History {
       if (next === undefined) throw this.#noLog()
       throw outside(target, `${logs} holds transactions from ${timeText(next.timeMs)} on`)
     }
-    // `last` is the last logged transaction up to the target time. Don't use a snapshot that is
-    // newer than `last`. Such a snapshot may hold transactions that the log lacks, and those could
-    // have happened after the target time.
+    // `last` is the newest logged transaction that isn't later than the target time. Don't use a
+    // snapshot that is newer than `last`. Such a snapshot may hold transactions that are missing
+    // from the log and are later than the target time.
     if (next !== undefined) {
       return await this.#restore({ kind: 'before', zxid: next.zxid }, scope, last.zxid, target)
     }
     const state = await this.#newest(scope)
     const end = `the log in ${logs} ends at ${hex(last.zxid)} (${timeText(last.timeMs)})`
-    // A running member may have written more since the log was scanned above. If those writes go
-    // past the target time, start again.
+    // A running member may have logged more transactions since the log was scanned above. If
+    // `state` includes any that are later than the target time, start again.
     if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
       return await this.#atTime(target, scope)
     }
@@ -246,9 +246,9 @@ export class DirectoryHistory implements History {
     } catch (error) {
       throw isDamage(error) ? this.#mixed(error.message) : error
     }
-    // If the whole tree is loaded, the digest comparison above has already shown that no
-    // transaction is missing up to the last applied one. In that case, check only the epoch changes
-    // after that transaction.
+    // Transactions may be missing from the log where the epoch changes. If the whole tree is
+    // loaded, the digest comparison above has already ruled that out up to the last applied
+    // transaction. In that case, check only the later epoch changes.
     const seams = finder.seams.filter(each => !scope.isWhole || each.witness > database.lastZxid)
     await this.#checkSeams(file, seams, scope)
     replay.checkTarget()
@@ -256,9 +256,10 @@ export class DirectoryHistory implements History {
   }
 
   /**
-   * Checks that no transactions are missing where the epoch changes (see log-seams.ts). For each
-   * new epoch, it checks the digest of the first transaction that has one. To do that, it loads the
-   * snapshot and replays the log again, but only for the znodes that those transactions change.
+   * Checks that no transactions are missing from the log where the epoch changes (see
+   * log-seams.ts). In each new epoch, it finds the first transaction that carries a digest, and
+   * verifies that digest. To do so, it loads the snapshot and replays the log a second time, but
+   * only for the znodes that the verified transactions change.
    */
   async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
@@ -289,8 +290,8 @@ export class DirectoryHistory implements History {
     if (stated > NO_ZXID && point?.zxid === stated && point.version === DIGEST_VERSION) {
       return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
     }
-    // Some snapshots don't record their last zxid: those received from a leader, and those written
-    // by older versions. So also look for the newest zxid in the znodes' stats.
+    // A snapshot doesn't record its last zxid if it was received from a leader or written by an
+    // older version. So also look for the newest zxid in the znodes' stats.
     const [seen] = newestStatChange(database.tree)
     const exactAt = seen > stated ? seen : stated
     const digest = exactAt === NO_ZXID ? newDatabase().tree.digest : undefined
@@ -317,8 +318,8 @@ export class DirectoryHistory implements History {
 
   /**
    * Returns the error for a snapshot and a transaction log that come from different ensembles.
-   * After this error, the restore doesn't fall back to an older snapshot. A member's first snapshot
-   * is empty and matches any log, so a fallback could succeed and hide the mix-up.
+   * After this error, the restore doesn't fall back to an older snapshot. Such a fallback could
+   * hide the mix-up, because a member's very first snapshot is empty and so matches any log.
    */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`

@@ -33,8 +33,8 @@ import { NEWEST } from './target.ts'
 export interface Tip {
   readonly zxid: Zxid
   /**
-   * The last transaction, and the zxid of the transaction before it. Undefined if the timeline ends
-   * with a full copy.
+   * `entry` is the last archived transaction, and `after` is the zxid before it. The field is
+   * undefined if the timeline ends with a full copy of the tree.
    */
   readonly last: { readonly entry: Uint8Array; readonly after: Zxid } | undefined
   readonly ensemble: string | undefined
@@ -76,8 +76,9 @@ export interface FollowerEvents {
 }
 
 /**
- * The protocol extensions that the archiver offers. Without `ancestry`, a zkcluster leader would
- * send the archiver the whole tree, as it does for any unknown learner that lacks this extension.
+ * The protocol extensions that the archiver offers to the leader. `ancestry` lets a learner check
+ * that its history matches the leader's. A zkcluster leader sends the whole tree to any unknown
+ * learner that doesn't offer `ancestry`, and would do the same to the archiver.
  */
 const FEATURES = Feature.ancestry | Feature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
@@ -100,8 +101,9 @@ export class ArchiveFollower {
   readonly #events: FollowerEvents
   #reached: Zxid
   /**
-   * The last archived transaction. It is set if the leader must send that transaction again, to
-   * prove that it has the same history.
+   * The last archived transaction. It is set while the archiver waits for the leader to send that
+   * transaction again. Comparing the two shows whether the leader has the same history as the
+   * archive.
    */
   #overlap: Uint8Array | undefined = undefined
   /** The last transaction that was received on this connection. */
@@ -129,8 +131,8 @@ export class ArchiveFollower {
   }
 
   /**
-   * Receives the tree of a SNAP. The tree is fuzzy until UPTODATE, which comes after every
-   * transaction that the tree may contain.
+   * Takes the tree that the leader has sent with SNAP. The tree is fuzzy: it may already contain
+   * changes from later transactions. All of those transactions arrive before UPTODATE.
    */
   onSnapshot(zxid: Zxid, database: Database): void {
     database.lastZxid = zxid
@@ -258,10 +260,11 @@ export class ArchiveFollower {
 }
 
 /**
- * Detects that the leader's tree was replaced. Apache's `/commands/restore` replaces the tree of a
- * running leader without a transaction. The archiver has no tree to compare with. But a transaction
- * that changes no znode must have the same digest as the one before it, so a different digest
- * reveals the replacement.
+ * Checks whether the leader's tree was replaced between two consecutive transactions. Apache's
+ * `/commands/restore` replaces the tree of a running leader without a transaction. The archiver has
+ * no tree of its own, so it can only compare digests. A transaction that changes no znode must
+ * carry the same tree digest as the transaction before it. If the digests differ, the tree was
+ * replaced.
  */
 function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
   const type = typeOf(entry)

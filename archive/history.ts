@@ -24,12 +24,15 @@ export interface PastState {
 /** The ensemble that a state came from. */
 export interface Origin {
   /**
-   * A description for the user, which names the archive's timeline that the state is from and the
-   * owner of that timeline.
+   * A text for the user. It names the timeline in the archive that the state comes from, and the
+   * ensemble that owns that timeline.
    */
   readonly text: string
   readonly owner: string | undefined
-  /** The quorum addresses of the state's ensemble, and of the ensembles that succeeded it. */
+  /**
+   * The quorum addresses of this ensemble's members, and of the members of the later ensembles that
+   * replaced it.
+   */
   readonly members: readonly string[]
 }
 
@@ -41,8 +44,8 @@ export interface End {
 
 export interface HistoryReader {
   /**
-   * Called before each series of consecutive transactions. The series starts after the zxid
-   * `after`. There may be a gap between one series and the next.
+   * Called before each series of consecutive transactions. `after` is the zxid just before the
+   * series. There may be a gap between one series and the next.
    */
   begin(after: Zxid, history?: string): void
   /** The values in `txn` are valid only during the call. */

@@ -1,10 +1,12 @@
 /**
  * Detects transactions that are missing from a transaction log just before a new epoch. Zxids can't
  * reveal such a gap, because the first zxid of an epoch may follow any zxid. The tree digests in
- * the log can reveal it. A transaction changes the digest of the whole tree by exactly as much as
- * it changes the digests of the znodes that it touches. So if two consecutive digests in the log
- * differ by any other amount, transactions are missing between them. Only those few znodes need to
- * be loaded for the check.
+ * the log can reveal it.
+ *
+ * A transaction changes the tree's digest by exactly as much as it changes the digests of the
+ * znodes that it touches. So the expected change can be computed from those few znodes, without
+ * loading the whole tree. If two consecutive digests in the log differ by any other amount,
+ * transactions are missing between them.
  */
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
@@ -12,8 +14,9 @@ import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
 import { follows } from '../node/storage/recovery.ts'
 
 /**
- * A place in the log where the epoch changes, between the zxids `after` and `next`. `witness` is
- * the zxid of the first transaction after the change that has a digest.
+ * A place in the log where the epoch changes. `after` is the last zxid before that place, and
+ * `next` is the first zxid of the new epoch. `witness` is the zxid of the first successful
+ * transaction from `next` on. That transaction carries a tree digest.
  */
 export interface Seam {
   readonly after: Zxid
@@ -30,9 +33,10 @@ export interface Seam {
 
 /**
  * Checks whether transactions are missing between the consecutive log entries `after` and `next`,
- * judging only by zxids. A snapshot between the two entries also counts as a gap. The reason is
- * that a member that gets a snapshot from its leader doesn't log the transactions in it. A snapshot
- * whose zxid has the counter 0 doesn't count, because no transaction has such a zxid.
+ * judging only by zxids. `snapshots` holds the zxids of the snapshots. If one of them lies between
+ * the two entries, the log has a gap too. Such a snapshot came from a leader, and a member doesn't
+ * log the transactions in it. A snapshot whose zxid has the counter 0 is ignored, because no
+ * transaction has such a zxid.
  */
 export function isHole(after: Zxid, next: Zxid, snapshots: readonly Zxid[]): boolean {
   if (next === after + 1n) return false
@@ -45,8 +49,8 @@ export function digestOf({ digest }: Txn): bigint | undefined {
 }
 
 /**
- * Collects the epoch changes in a transaction log at which digests are available to check for
- * missing transactions.
+ * Collects the places in a transaction log where the epoch changes. It keeps only the places that
+ * have a tree digest on both sides, because the check for missing transactions needs both digests.
  */
 export class SeamFinder {
   readonly seams: Seam[] = []

@@ -1,4 +1,7 @@
-/** The names of objects (archive.md "Names"). The names alone show what can be restored. */
+/**
+ * Builds and parses the names of the objects in an archive (archive.md "Names"). A list of these
+ * names is enough to tell what can be restored.
+ */
 import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
 export const ROOT = 'timelines/'

@@ -14,9 +14,9 @@ export interface Claimant {
    */
   readonly owner?: string | undefined
   /**
-   * Makes the archiver take over the archive from another ensemble. The value is the name of that
-   * ensemble's last timeline. After the take-over, that timeline is no longer the last one, so the
-   * same value can't cause a second take-over.
+   * Makes the archiver take over the archive from another ensemble. The value must be the name of
+   * that ensemble's last timeline. A take-over adds a newer timeline, so the same value can't cause
+   * a second take-over.
    */
   readonly takeOver?: string | undefined
 }
@@ -35,8 +35,8 @@ export type TimelineEntry =
   | { readonly kind: 'first' }
   | { readonly kind: 'take-over' | 'refused'; readonly head: Timeline }
   /**
-   * The new timeline may become the successor of `parent`. Before that, the ensemble's tree must be
-   * checked to confirm that its data comes from `parent` or from a predecessor of `parent`.
+   * The new timeline can become the successor of `parent`, but only after a check of the ensemble's
+   * tree. The check must confirm that the data comes from `parent` or from one of its predecessors.
    */
   | { readonly kind: 'successor'; readonly parent: Timeline }
 
@@ -58,9 +58,9 @@ export function hasIdentity({ header }: Timeline, { ensemble }: EnsembleIdentity
 }
 
 /**
- * Checks whether the ensemble seems to have written the timeline. If the ensemble or the timeline
- * has no ensemble id, the result is only a guess from their epochs. The caller must then confirm it
- * from the ensemble's transactions or its tree.
+ * Checks whether the ensemble seems to have written the timeline. If both have an ensemble id, the
+ * ids are compared. Otherwise the result is only a guess, based on their epochs. The caller must
+ * confirm such a guess by checking the ensemble's transactions or its tree.
  */
 export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): boolean {
   if (identity.ensemble !== undefined && timeline.header?.ensemble !== undefined) {
@@ -97,9 +97,9 @@ export function ownTimeline(
   known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
-  // Consider only the last timeline of each history. If this ensemble matches only an earlier
-  // timeline, a later timeline already continues that history with other data. This ensemble's
-  // archiver must then not append to the earlier timeline.
+  // Timelines that record the same sequence of transactions form a history. Consider only the last
+  // timeline of each history. This ensemble may match an earlier timeline, but its archiver must
+  // not append to that one, because a later timeline already continues the history with other data.
   const open = catalog.timelines.filter(
     each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
   )
@@ -128,15 +128,17 @@ export function entryOf(
 }
 
 /**
- * Checks whether the ensemble that wrote the timeline `parent` kept serving after the ensemble
- * described by `identity` was restored. If so, the restored ensemble is a copy of a live ensemble,
- * and not its successor. This is true even if the live ensemble's archiver is down at the moment.
+ * Checks whether the original ensemble kept serving after a new ensemble was restored from its
+ * backups. `parent` is the original's timeline, and `identity` describes the restored ensemble. If
+ * the original kept serving, the restored ensemble is only a copy, and not its successor. That
+ * holds even if the original's archiver is down at the moment.
  */
 export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
   const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
-  // If the upload time lies in the future, use the time of the last transaction instead. When the
-  // store is a folder, upload times come from the archiver's clock, which may have been ahead.
+  // If the time of the last upload lies in the future, use the time of the last transaction
+  // instead. This can happen when the store is a folder. Upload times then come from the archiver's
+  // clock, which may have been ahead.
   const aliveMs = uploadedMs > nowMs + CLOCK_SKEW_MS ? transactionMs : uploadedMs
   const restoredMs = epochTimeMs(identity.epoch)
   return !seemsWrittenBy(parent, identity) && aliveMs > restoredMs + OVERLAP_TOLERATED_MS
@@ -159,8 +161,8 @@ export function refusalText(
   owned: Timeline,
   reason: string,
 ): string {
-  // The message must suggest a timeline that has no successor, because only such a timeline can be
-  // taken over.
+  // The message suggests a timeline to take over. Choose one that has no successor, because other
+  // timelines can't be taken over.
   const heads = headsOf(timelines)
   const head = heads.includes(owned) ? owned : (heads.at(-1) ?? owned)
   return (
@@ -178,7 +180,8 @@ export type TimelinePlacement = Omit<HeaderFields, 'began'>
 
 /**
  * Returns the header fields for a timeline that follows `parent`. `isGap` is true if the new
- * timeline continues the same history as `parent`, after a gap.
+ * timeline continues the same sequence of transactions as `parent`, but some transactions between
+ * the two weren't archived.
  */
 export function placeAfter(
   { timelines }: Catalog,
@@ -187,8 +190,9 @@ export function placeAfter(
 ): TimelinePlacement {
   const window = parent.windows.at(-1)
   const untilMs = window?.untilMs ?? parent.untilMs
-  // `time` is the end of the parent timeline. If the parent's objects were deleted, everything that
-  // it archived is lost, and no end time is known. Use the start time from its header in that case.
+  // `time` is the time at which the parent timeline ends. If the parent's objects were deleted,
+  // that time is unknown, and nothing that the parent archived is left. In that case, use the start
+  // time from the parent's header.
   const time = untilMs === 0 && parent.header ? parent.header.began : timeText(untilMs)
   return {
     cause: isGap ? 'gap' : 'other-history',
@@ -196,16 +200,17 @@ export function placeAfter(
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
     follows: endsOf(timelinesInLine(timelines, parent).map(({ name, end }) => [name, end])),
-    // Repeat the names of the timelines that an earlier take-over has replaced. The timeline that
-    // first recorded those names may expire before the replaced timelines do.
+    // If an earlier take-over has replaced some timelines, list their names in this header again.
+    // The header that first listed them may be deleted while the replaced timelines still exist.
     replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
   }
 }
 
 /**
  * Returns the header fields for a new timeline that takes over the archive and replaces all
- * existing timelines. `own` is an earlier timeline of the same ensemble, if there is one. `own` and
- * its predecessors will still be deleted when they expire. The other replaced timelines are kept.
+ * existing timelines. `own` is an earlier timeline of the ensemble that takes over, if it has one.
+ * Replaced timelines are normally kept. The exceptions are `own` and its predecessors, which will
+ * still be deleted when they expire.
  */
 export function placeInstead(
   catalog: Catalog,
@@ -219,8 +224,8 @@ export function placeInstead(
 }
 
 /**
- * Returns the content of the `OwnerRecord` to write when this archiver continues an existing
- * timeline. The timeline needn't have had an owner record before.
+ * Returns the content of the `OwnerRecord` that this archiver writes when it continues an existing
+ * timeline. This also works for a timeline that has no owner record yet.
  */
 export function adopted(
   timeline: Timeline,
@@ -247,8 +252,9 @@ export function mustLeave({ timelines }: Catalog, name: string, claimant: Claima
 export interface Fork {
   readonly message: string
   /**
-   * True if at least one of the other timelines has an `OwnerRecord`. Timelines without one were
-   * written by an older version of the archiver, and their ensembles may have stopped long ago.
+   * True if at least one timeline of another history has an `OwnerRecord`. A timeline without an
+   * `OwnerRecord` was written by an older version of the archiver, so its ensemble may have stopped
+   * long ago.
    */
   readonly isContested: boolean
 }

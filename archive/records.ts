@@ -26,15 +26,16 @@ export interface HeaderFields {
   /** The identity of the ensemble. Apache's ensembles have none. */
   readonly ensemble?: string | undefined
   /**
-   * The earlier timeline that the archiver could not continue, with the zxid and time at which it
-   * ended.
+   * The timeline that came before this one, and that the archiver could not continue. `zxid` and
+   * `time` say where that timeline ended.
    */
   readonly parent?:
     | { readonly timeline: string; readonly zxid: string; readonly time: string }
     | undefined
   /**
    * The zxid of the timeline's first full copy of the tree. This field and the following ones are
-   * missing if an older archiver, which wrote no owner records, began the timeline.
+   * missing if the timeline was begun by an older version of the archiver, from before
+   * `OwnerRecord` existed.
    */
   readonly firstZxid?: string | undefined
   readonly owner?: string | undefined
@@ -46,8 +47,8 @@ export interface HeaderFields {
    */
   readonly intervalMs?: number | undefined
   /**
-   * How long this timeline's archiver has promised to keep backups. The archivers of later
-   * timelines must keep that promise too.
+   * How long backups must be kept, as set by this timeline's archiver. The archivers of later
+   * timelines must respect this retention too.
    */
   readonly retentionMs?: number | undefined
   /**
@@ -56,8 +57,8 @@ export interface HeaderFields {
    */
   readonly proposedRetentionMs?: number | undefined
   /**
-   * The time of the oldest backup that the timeline still had when `retentionMs` was set. If this
-   * field is absent, `began` is used instead.
+   * The time of the timeline's oldest remaining backup, as of the moment when `retentionMs` was
+   * set. If this field is absent, the timeline's start time (`began`) is used instead.
    */
   readonly keptFrom?: string | undefined
   /** `generation`, `history` and `follows` are explained at the type `Descent`. */
@@ -110,8 +111,8 @@ interface FieldsOf {
 type Recorded = OwnerRecord | Header | Copy | Segment | Mark
 
 /**
- * Returns the parts of an object's name as fields. The object's record stores these fields, so that
- * a reader notices if the object has been renamed or copied.
+ * Returns the parts of a stored object's name as fields. The same fields are written into the
+ * object's JSON record, so that a reader notices if the object has been renamed or copied.
  */
 function identityOf(named: Recorded): Readonly<Record<string, string>> {
   const { kind, timeline } = named
@@ -130,8 +131,8 @@ export function encodeRecord<T extends Recorded>(
   fields: FieldsOf[T['kind']],
 ): Uint8Array {
   const identity = { format: FORMAT, ...identityOf(named) }
-  // Spread `identity` a second time, because `fields` may have been copied from another record and
-  // may still contain that record's identity.
+  // Spread `identity` again after `fields`, so that its values win. `fields` may have been copied
+  // from another record, and may still contain that record's identity.
   return utf8Bytes(`${JSON.stringify({ ...identity, ...fields, ...identity })}\n`)
 }
 

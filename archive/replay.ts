@@ -69,7 +69,7 @@ export class Replay {
     this.#target = target
   }
 
-  /** True once later transactions cannot change the result. */
+  /** True once the replay has reached its target, so that no further transactions are needed. */
   get isDone(): boolean {
     const target = this.#target
     return (
@@ -106,8 +106,9 @@ export class Replay {
 
   /**
    * Compares the tree's digest with the digest that the leader stored in the last replayed
-   * transaction. A fuzzy snapshot may contain parts of transactions after its zxid. So if the tree
-   * comes from one, call this only after those transactions have been replayed.
+   * transaction. If the tree was loaded from a fuzzy snapshot, it may already contain some changes
+   * from later transactions. In that case, call this only after those transactions have been
+   * replayed.
    */
   compareDigest(place: string): void {
     if (!this.#scope.isWhole || this.#expected?.version !== DIGEST_VERSION) return

@@ -1,8 +1,8 @@
 /**
  * Decides which retention applies if the archivers of one ensemble have different settings
- * (archive.md "Retention"). The owner record stores the agreed value. An archiver may lengthen the
- * retention at once. A shorter retention is only proposed at first, so that another archiver can
- * object.
+ * (archive.md "Retention"). The agreed value is kept in the backup store, in the timeline's
+ * `OwnerRecord`. An archiver may lengthen the retention at once. It can only propose a shorter one,
+ * so that another archiver has time to object.
  */
 
 import { shownDuration } from '../lib/base/amounts.ts'
@@ -21,15 +21,16 @@ export interface RetentionTerms {
 }
 
 /**
- * A shorter retention takes effect only after its proposal has stayed in the owner record for this
- * many check intervals. An archiver that objects removes the proposal at its next check of the
- * backup store. That check may be late if the archiver is making a full backup.
+ * An archiver that wants a shorter retention first writes a proposal into the timeline's
+ * `OwnerRecord`. The proposal takes effect if it is still there after this many checks of the
+ * backup store. Another archiver objects by removing the proposal at its own next check. Several
+ * checks are allowed for, because an archiver may check late while it makes a full backup.
  */
 const PROPOSAL_CHECKS = 5
 
 /**
- * Returns the retention terms for a new timeline. If the new timeline continues an earlier one
- * after a gap in the transactions, `before` is the earlier timeline's record.
+ * Returns the retention settings for a new timeline. A new timeline may continue an earlier one
+ * after a gap in the transactions. In that case, `before` holds the earlier timeline's settings.
  */
 export function firstTerms(wantedMs: number, before: HeaderFields | undefined): RetentionTerms {
   const retentionMs = Math.max(wantedMs, before?.retentionMs ?? 0)
@@ -44,9 +45,9 @@ export function hasTerms(record: HeaderFields | undefined, terms: RetentionTerms
 }
 
 /**
- * Negotiates the retention on behalf of one archiver. The archiver doesn't repeat its proposal for
- * a shorter retention after another archiver has objected. Otherwise, backups would be deleted as
- * soon as the objecting archiver happened to be down.
+ * Negotiates the retention on behalf of one archiver. If another archiver objects to a proposal for
+ * a shorter retention, this archiver doesn't propose it again. A repeated proposal would succeed as
+ * soon as the objecting archiver happened to be down, and backups would then be deleted.
  */
 export class RetentionAgreement {
   readonly #wantedMs: number
@@ -93,18 +94,20 @@ export class RetentionAgreement {
   ): RetentionTerms {
     const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
-    // Start counting the wait for objections even if our proposal for a shorter retention hasn't
-    // been stored yet. A backup store that has run out of space rejects that write. If we waited
-    // for the write, a user could never free space by shortening the retention.
+    // A shorter retention takes effect after a waiting period, in which other archivers can object.
+    // Start that period even if our proposal hasn't been stored yet. A full backup store rejects
+    // the write of the proposal. If we waited for that write, a user could never free space by
+    // shortening the retention.
     const proposedMs = this.#hasWritten ? foundMs && Math.max(foundMs, wantedMs) : wantedMs
     const proposedRetentionMs = retentionMs > wantedMs ? proposedMs : undefined
     const passedMs = Math.min(nowMs - (this.#checkedMs ?? nowMs), this.#checkMs)
     this.#checkedMs = nowMs
     this.#waitedMs = proposedRetentionMs === wantedMs ? this.#waitedMs + passedMs : 0
     const isChanged = retentionMs < wantedMs || this.#waitedMs >= PROPOSAL_CHECKS * this.#checkMs
-    // When the retention changes, set `keptFrom` to the time of the oldest remaining backup. No
-    // older backups are expected after that. Otherwise a longer retention would make backups that
-    // had already expired look lost.
+    // When the retention changes, record the time of the oldest remaining backup in `keptFrom`. The
+    // check for lost backups (`lostBeginning`) doesn't expect any backup from before that time.
+    // Without this record, lengthening the retention would make it report backups as lost that had
+    // simply expired.
     const oldest = timeText((timeline && oldestCopyMs(timeline)) ?? 0)
     this.#terms = isChanged
       ? { retentionMs: wantedMs, keptFrom: oldest, proposedRetentionMs: undefined }

@@ -20,7 +20,7 @@ export interface Base {
 
 export interface Expiry {
   /**
-   * The full copies that will be the oldest ones in their timelines after the deletion. Before
+   * The full copies from which restores will start once the older backups are deleted. Before
    * anything is deleted, each of these copies must pass a test restore.
    */
   readonly bases: readonly Base[]
@@ -28,7 +28,7 @@ export interface Expiry {
   readonly rounds: readonly (readonly string[])[]
 }
 
-/** Returns when the retention window of a timeline begins. */
+/** Returns the time at which a timeline's retention period begins. */
 type Since = (timeline: Timeline) => number
 
 /**
@@ -38,12 +38,13 @@ type Since = (timeline: Timeline) => number
 const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 
 /**
- * Returns the longest retention period that archivers have recorded for this timeline.
+ * Returns the longest retention period that an archiver has recorded for `timeline`.
  *
- * Timelines are grouped by their history id (see `Descent`). The retention of the timeline's own
- * history counts. So does that of every other history that continues the timeline, except for the
- * history with the id `own`. Each history's retention is read from its last timeline, because
- * changes are recorded only there.
+ * Timelines with the same history id (see `Descent`) form one history. The retention period of a
+ * history is read from its last timeline, because changes are recorded only there. This function
+ * compares the periods of these histories:
+ * - The history that `timeline` belongs to.
+ * - Every other history that continues `timeline`, unless its id is `own`.
  */
 export function promisedMs(
   { timelines }: Catalog,
@@ -63,8 +64,9 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
 
 /**
  * Returns a message if the oldest backups of the newest timeline (`head`) have disappeared before
- * they expired. The archiver never deletes the last full copy from before the retention window. So
- * if the timeline is old enough to have such a copy but has none, something else has deleted it.
+ * they expired. The archiver always keeps the last full copy from before the retention period. So a
+ * timeline that is older than that period must have such a copy. If the copy is missing, something
+ * other than the archiver has deleted it.
  */
 export function lostBeginning(
   head: Timeline,
@@ -82,9 +84,9 @@ export function lostBeginning(
 }
 
 /**
- * The order in which the kinds of objects are deleted. Even if the deletion is interrupted, this
- * order never leaves a full copy without its segments, or an object without its timeline's owner
- * record.
+ * The order in which the kinds of objects are deleted. This order keeps the archive usable if the
+ * deletion is interrupted. Each remaining full copy still has its log segments, and each remaining
+ * object still has the owner record of its timeline.
  */
 const ROUNDS: readonly (readonly Named['kind'][])[] = [
   ['copy'],
@@ -96,8 +98,8 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
 /**
  * Returns the objects that the archiver of the timeline `own` may delete. After the deletion, every
  * moment within a timeline's retention period must still be restorable. As a safeguard, this
- * function verifies that, and throws InvariantError if it isn't so. `isSound` must return false for
- * a full copy if the copy or its log segments are known to be damaged.
+ * function checks its result against that rule, and throws InvariantError on a violation. `isSound`
+ * must return false for a full copy if the copy or its log segments are known to be damaged.
  */
 export function expiryOf(
   catalog: Catalog,
@@ -137,8 +139,8 @@ export function expiryOf(
 }
 
 /**
- * Returns the latest time at which the timeline of `copy` can have begun. This is the upload time
- * of the timeline's header or of `copy`, whichever is earlier.
+ * Returns an upper bound for the time at which the timeline of `copy` began. The bound is the
+ * upload time of the timeline's header or of `copy`, whichever is earlier.
  */
 function beganMs(catalog: Catalog, copy: Copy): number {
   const header = { kind: 'header', timeline: copy.timeline } as const
@@ -150,9 +152,9 @@ function writtenMs({ listed }: Catalog, named: Named): number {
 }
 
 /**
- * Returns the timelines in which the archiver of `own` may delete objects. They are `own` itself,
- * its predecessors, and the other timelines with the same history id. Except for `own`, a timeline
- * is left out if a different history also continues from it.
+ * Returns the timelines in which the archiver of `own` may delete objects. These are `own` itself,
+ * the timelines that it continues, and the other timelines with the same history id. If a different
+ * history also continues one of these timelines, that timeline is left out, unless it is `own`.
  */
 function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
   const others = headsOf(timelines).filter(({ history }) => history !== own.history)
@@ -161,9 +163,8 @@ function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
 }
 
 /**
- * Returns the timeline's newest undamaged full copy that is no newer than `sinceMs`, the start of
- * the retention window. The condition applies both to the time in the copy's name and to its upload
- * time in the store.
+ * Returns the timeline's last undamaged full copy from before the retention period, which starts at
+ * `sinceMs`. Neither the time in the copy's name nor its upload time may be later than `sinceMs`.
  */
 function baseOf(
   catalog: Catalog,

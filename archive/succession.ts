@@ -8,13 +8,15 @@ export interface Evidence {
    * The evidence that this ensemble's data comes from the parent timeline:
    * - `identity`: the ensemble and the parent have the same ensemble id.
    * - `witness`: the ensemble's oldest znode was created in the parent or one of its predecessors.
-   * - `no-data`: there is no evidence, but those timelines hold no data that could be lost.
-   * - `none`: there is no evidence, and those timelines hold data that this ensemble lacks.
+   * - `no-data`: there is no evidence, but the parent and its predecessors hold no data that could
+   *   be lost.
+   * - `none`: there is no evidence, and the parent or its predecessors hold data that this ensemble
+   *   lacks.
    */
   readonly descent: 'identity' | 'witness' | 'no-data' | 'none'
   /**
-   * True if this ensemble seems to be the one that wrote the parent timeline, with no restore since
-   * then. The evidence for that is the ensemble's id or its epoch.
+   * True if the ensemble's id or epoch suggests that this same ensemble wrote the parent timeline,
+   * and hasn't been restored since.
    */
   readonly seemsWriter: boolean
   /**
@@ -23,18 +25,18 @@ export interface Evidence {
    */
   readonly isElsewhere: boolean
   /**
-   * True if this ensemble's leader has all archived transactions, and hasn't contradicted any of
-   * them.
+   * True if this ensemble's data reaches the last archived zxid, and its leader hasn't contradicted
+   * any archived transaction.
    */
   readonly hasAllTransactions: boolean
   /**
    * True if this archiver itself wrote the last files of the parent timeline. In that case, no
-   * other ensemble has continued the parent.
+   * other ensemble has added to that timeline.
    */
   readonly hasSeenEnd: boolean
   /**
-   * True if this archiver found no timeline to continue, and the parent timeline appeared only
-   * after that search.
+   * True if the parent timeline didn't exist yet when this archiver looked for a timeline to
+   * continue, and found none.
    */
   readonly isParentNew: boolean
   /**
@@ -47,14 +49,14 @@ export interface Evidence {
 export type Succession =
   | { readonly kind: 'lacks-data' | 'outlived' | 'collision' }
   /**
-   * The new timeline may succeed the parent. `isGap` is true if both timelines belong to the same
-   * history, so that the new one is needed only because of a gap in the archived transactions.
+   * The new timeline may succeed the parent timeline. `isGap` is true if both record the same
+   * history, and the new timeline is needed only because some transactions weren't archived.
    */
   | { readonly kind: 'follows'; readonly isGap: boolean }
   /**
-   * The new timeline may succeed the parent only if the parent's archiver has stopped, which the
-   * caller must check. That check takes many seconds, so it is made only when needed and isn't part
-   * of `Evidence`.
+   * The new timeline may succeed the parent timeline, but only if the parent's archiver has
+   * stopped. The caller must check that. The check takes many seconds, so it isn't made in advance
+   * as part of `Evidence`.
    */
   | { readonly kind: 'follows-if-silent'; readonly isGap: boolean; readonly mayBeClone: boolean }
 
@@ -66,8 +68,8 @@ export function successionOf(evidence: Evidence): Succession {
   const isGap = isAlike && !mayBeClone && evidence.hasAllTransactions
   if (descent === 'identity' && isGap) {
     // If the parent timeline has only just appeared, a second archiver of this same ensemble must
-    // have created it. Report a collision, which makes this archiver try again. It will then
-    // continue the parent instead of starting another timeline.
+    // have created it. Report a collision, which makes this archiver try again. On that attempt, it
+    // will add to the parent timeline instead of starting a new one.
     return evidence.isParentNew ? { kind: 'collision' } : { kind: 'follows', isGap }
   }
   if (hasSeenEnd) return { kind: 'follows', isGap }

@@ -17,7 +17,7 @@ export interface Witness {
 
 /**
  * Finds the tree's witness, which is the transaction that wrote its oldest persistent znode.
- * Returns undefined if the tree holds no persistent znode or value that a client has written.
+ * Returns undefined if nothing persistent in the tree was written by a client.
  */
 export function witnessOf({ tree }: Database): Witness | undefined {
   const config = tree.find(CONFIG_PATH)
@@ -40,8 +40,9 @@ export function witnessOf({ tree }: Database): Witness | undefined {
  */
 export function topDeletions({ tree }: Database): number {
   const { cversion, numChildren } = tree.stat(tree.find('/'))
-  // `cversion` counts both creations and deletions of children. The `+ 2` makes the result 0 for a
-  // new tree, whose root has a `cversion` of -1 and one child, /zookeeper.
+  // `cversion` counts both creations and deletions of children. So each deleted child adds 2 to it,
+  // and each existing child adds 1. The `+ 2` makes the result 0 for a new tree, whose root has a
+  // `cversion` of -1 and one child, /zookeeper.
   return (cversion - numChildren + 2) / 2
 }
 

@@ -42,12 +42,18 @@ export interface ClusterMember {
   readonly connections: number | null
   /** Why the member refuses to serve with the data on its disk, or null if it doesn't refuse. */
   readonly refusal: string | null
-  /** True if the member itself answered. Otherwise the values come from the operator. */
+  /**
+   * True if the member itself answered. Otherwise the values come from the ZkCluster's status, as
+   * the operator reported them.
+   */
   readonly isAsked: boolean
 }
 
 export interface ClusterStatus {
-  /** The first report from a member that has detected a second ensemble. */
+  /**
+   * If any members have detected a second ensemble (a split brain), this is the message from the
+   * first of them.
+   */
   readonly split?: string
   readonly summary: string
   readonly members: readonly ClusterMember[]

@@ -16,9 +16,9 @@ import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
 /**
- * The default for the option `--counters`. A copy advances a znode's sequence counter to match the
- * source, but only if that needs at most this many steps. Each step takes one create and one
- * delete, so this many steps take minutes.
+ * The default for the option `--counters`. After copying a znode, the command advances the znode's
+ * counter for sequential children until it matches the source. It does so only if that takes at
+ * most this many steps. Each step is one create and one delete, so this many steps take minutes.
  */
 export const STEPS_MAX = '10000000'
 
@@ -87,8 +87,8 @@ function checked(path: string): string {
 
 /**
  * Refuses a copy that would put the source's children directly into `/`, because that is probably a
- * mistake. With the Unix `cp`, `cp /app /` would copy `app` into `/`. With `zk cp`, the second path
- * is the path of the copy itself, so `/` would become the copy of `/app`.
+ * mistake. Users may expect `cp /app /` to put `app` inside `/`, as it does on Unix. But in `zk
+ * cp`, the second path names the copy itself, so `/app/x` would be copied to `/x`.
  */
 function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
   if (to.path !== '/' || from.path === '/') return

@@ -50,17 +50,20 @@ const MOSTLY = 0.9
 const PATH_MAX_LENGTH = 300
 
 /**
- * A row that may represent a subtree in the table of largest subtrees. Whether the row is listed is
- * decided later, because the table may list an ancestor of the subtree instead.
+ * A row that may be listed for a subtree in the table of largest subtrees. That is decided later,
+ * when the subtree's ancestors have been measured, because the table may list an ancestor instead.
  */
 interface Candidate {
   readonly row: Row
   /** The size of the whole subtree. */
   readonly size: number
   /**
-   * True if the subtree's root has just one child, or one child that holds nearly all of its size,
-   * but no single row below it can stand for the subtree. Such znodes can form a long chain, and
-   * only the topmost znode of a chain gets a row in the table.
+   * True if both of these conditions hold:
+   * - The subtree's root has just one child, or one child holds nearly all of the subtree's size.
+   * - No single row below the root can stand for the whole subtree.
+   *
+   * Such znodes can form a long chain, and only the topmost znode of a chain gets a row in the
+   * table.
    */
   readonly isChain: boolean
 }
@@ -125,10 +128,11 @@ export async function measure(
 }
 
 /**
- * Returns the `Candidate` that represents a znode's subtree. If one descendant holds nearly all of
- * the subtree's size, the candidate has that descendant's row. Otherwise it has the znode's own
- * row, and the largest child's row is added to `subtrees` unless both belong to one chain (see
- * `isChain`).
+ * Returns the `Candidate` that represents a znode's subtree in the table. If one descendant holds
+ * nearly all of the subtree's size, that descendant's row represents the subtree.
+ *
+ * Otherwise the znode's own row does, and the row for its largest child is added to `subtrees`.
+ * That child's row is left out if the znode and the child belong to one chain (see `isChain`).
  */
 function candidateFor(
   row: Row,

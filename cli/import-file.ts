@@ -107,8 +107,8 @@ interface ZkShellZnode {
 }
 
 /**
- * Converts zk-shell's format, which is one object with full paths as names (`JSONProxy` in
- * zk_shell/copy_util.py of zk-shell).
+ * Returns the converter for zk-shell's format, which is one JSON object whose keys are full znode
+ * paths (`JSONProxy` in zk_shell/copy_util.py of zk-shell).
  */
 function fromZkShell(top: string, to: string | undefined): Convert {
   return ({ keys: [key], value }) => {
@@ -147,8 +147,8 @@ interface ZooNavigatorZnode {
 /**
  * Returns the converter for ZooNavigator's format, which is a list of trees. In each tree, "h" is
  * the root znode and "t" lists the trees of its children (`JsonCofree` and `JsonZNodeExport` in
- * zoonavigator-api). Each path begins with the name of the exported root, and is imported below
- * `parent`.
+ * zoonavigator-api). A path in the file begins with the name of the topmost exported znode. The
+ * converter puts `parent` in front of each path.
  */
 function fromZooNavigator(parent: string): Convert {
   return ({ keys, value }) => {

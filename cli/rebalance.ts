@@ -40,7 +40,7 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
     if (isDryRun) return { text: 'This was a dry run: no connection was closed.', json: plan }
     await ports.confirm(QUESTION)
   }
-  // Count again, because the user may have taken a long time to answer.
+  // Count the clients again, because the user may have taken a long time to confirm.
   let after = firstRound.length > 0 ? await ports.count() : before
   let progress: RebalanceProgress | undefined
   let closed = 0

@@ -37,8 +37,8 @@ export interface MemoryShortage extends ReportedProblem {
 }
 
 /**
- * Describes a check that was skipped for a zkcluster member, because its AdminServer didn't answer
- * in time.
+ * Describes a check of a zkcluster member that `zk` had to skip, because the member's AdminServer
+ * didn't answer in time.
  */
 export interface Unchecked {
   readonly admin: string
@@ -187,8 +187,9 @@ export interface StatusContext {
    */
   readonly gap?: string | undefined
   /**
-   * True if no session could be opened. The members' answers may then be outdated, because a member
-   * that has just lost its quorum may not have noticed yet.
+   * True if `zk` failed to open a session with the members that said they were serving. Their
+   * answers may then be outdated, because a member that has just lost its quorum may not have
+   * noticed yet.
    */
   readonly isRefusing?: boolean | undefined
 }
@@ -212,9 +213,9 @@ export function judge(
     return {
       id,
       server,
-      // Prefer the leader's list of voters to the role that the member reports. A voter temporarily
-      // runs as an observer if it has accepted a later epoch than the leader's. It votes again as
-      // soon as its vote is needed.
+      // Trust the leader's list of voters rather than the role that the member reports. A voter may
+      // report that it is an observer, because it temporarily runs as one after accepting a later
+      // epoch than the leader's. Such a member votes again as soon as its vote is needed.
       isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       isServing: WORKING.has(role) || role.startsWith('serving'),

@@ -27,8 +27,9 @@ export interface MemberLoad {
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
   /**
-   * The rate of all client messages, including pings, from `srvr`. It replaces the rates of reads
-   * and writes if the member's AdminServer can't be reached.
+   * The rate of all messages from clients, including pings. It is computed from the answers to
+   * `srvr`. The table shows it instead of the rates of reads and writes if the member's AdminServer
+   * can't be reached.
    */
   readonly messagesPerSecond: number | null
   /** The average latency since the member started. */

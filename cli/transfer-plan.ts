@@ -39,8 +39,8 @@ export type ZnodeCopyState =
 export interface SequenceCounter {
   wanted: number
   /**
-   * The value that the sequence counter will have after the missing children have been created, if
-   * nothing else raises it.
+   * The value that the sequence counter will reach just by creating the children that are still
+   * missing.
    */
   reached: number
   /**
@@ -59,9 +59,9 @@ export interface TransferPlan {
 }
 
 /**
- * An ACL entry that marks an ACL as temporary. The copy operation adds it to each temporary ACL, so
- * that a later run can recognise those ACLs. The entry grants nothing, and no password has this
- * hash.
+ * While znodes are being copied, some of them get a temporary ACL. This entry is added to such an
+ * ACL, so that a later run can tell that the znode is unfinished. The entry grants no permissions,
+ * and its id matches no password.
  */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
 
@@ -133,8 +133,8 @@ type Found = readonly [ZnodeCopyState, number]
 const MISSING: Found = ['missing', 0]
 
 /**
- * Compares the znodes in batches, to limit memory use. The values that the ensemble currently holds
- * may be much larger than the values that are being copied.
+ * Compares `znodes` with the znodes at the same paths in the ensemble. It reads those in batches to
+ * limit memory use, because their values may be much larger than the values in `znodes`.
  */
 async function compareAll(
   zk: ZkClient,
@@ -161,9 +161,10 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   if (found === undefined) return MISSING
   const [{ data, stat }, { acl }] = found
   if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
-  // The server hides the digest hashes in an ACL from users who may not change that ACL. In that
-  // case, compare the ACLs without the hashes. They may well be equal: an earlier run may have set
-  // the wanted ACL, which doesn't let this user change it.
+  // The server hides the digest hashes in an ACL from users who may not change that ACL. If the
+  // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
+  // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
+  // may already have set that ACL.
   const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
   const sequence = sequenceOf(stat)
   if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]

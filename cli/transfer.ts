@@ -1,6 +1,6 @@
 /**
- * Writes the znodes of a copy operation to the destination. It writes their data first, then
- * sequence counters and quotas, and finally their ACLs.
+ * Writes copied znodes to their destination. It writes their data first. Then it sets the quotas
+ * and the counters that number sequential children, and finally the ACLs.
  */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
@@ -42,9 +42,9 @@ export interface WriteOptions {
   /** If true, nothing is written, and the result says what would be done. */
   readonly isDry: boolean
   /**
-   * A parent's sequence counter, which numbers its sequential children, is raised to match the
-   * source. This is the largest increase that is allowed. A counter that would need more is left
-   * unchanged.
+   * Each znode has a counter that numbers its sequential children. The copy raises the
+   * destination's counter to match the source's, but by at most this amount. A counter that is
+   * further behind is left unchanged.
    */
   readonly stepsMax: number
 }
@@ -84,9 +84,8 @@ export async function writeZnodes(
 }
 
 /**
- * Writes the znodes in `plan` while other clients are writing too. If another client creates one of
- * the missing znodes first, that znode is left as it is. Returns the paths of the znodes that other
- * clients created.
+ * Writes the znodes in `plan` while other clients may be writing too. If another client creates a
+ * znode before we do, its znode is left as it is. Returns the paths of those znodes.
  */
 export async function writeBesideClients(
   job: Job,
@@ -119,7 +118,10 @@ class Transfer {
    * field is undefined, such a conflict is an error.
    */
   readonly #taken: Set<string> | undefined
-  /** The parent znodes whose sequence counters `#raiseCounter` has already dealt with. */
+  /**
+   * The paths for which `#raiseCounter` has already run. That method raises the counter that
+   * numbers a znode's sequential children.
+   */
   readonly #raised = new Set<string>()
   #done = 0
   /** The ACLs that are still to be set, parents first. */
@@ -231,8 +233,8 @@ class Transfer {
       if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
     }
     await again(async isRepeated => {
-      // On a retry, skip the znodes that already exist. `isThere` also works if the user may not
-      // read what was just created.
+      // On a retry, skip the znodes that the earlier attempt has created. `isThere` finds a znode
+      // even if its ACL doesn't let the user read it.
       const areThere = isRepeated ? await mapMany(batch, ({ path }) => isThere(zk, path)) : []
       const rest = batch.filter((_, i) => areThere[i] !== true)
       try {
@@ -298,8 +300,9 @@ class Transfer {
     const acls = [...this.#finalAcls].toReversed()
     const set = async ([path, acl]: (typeof acls)[number]): Promise<void> => {
       await again(async isRepeated => {
-        // Ignore noNode, because the servers may have deleted an empty container. On a retry, also
-        // ignore noAuth. The first attempt may have succeeded, and its ACL may forbid the retry.
+        // Ignore noNode, because the servers may have deleted an empty container znode. On a retry,
+        // also ignore noAuth. The first attempt may already have set the new ACL, and that ACL may
+        // forbid another setAcl.
         const request = unlessGone(zk.setAcl(path, acl))
         await (isRepeated ? unless('noAuth', request) : request)
       })

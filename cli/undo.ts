@@ -189,9 +189,10 @@ function planText({ top, moment, source }: PastSubtree, plan: Changes, max: numb
 }
 
 /**
- * If the root of the subtree is a sequential znode, adds its parent's sequence counter to the plan.
- * The parent may have been deleted and recreated, which resets the counter. Unless the undo raises
- * the counter, a new znode would get the same sequence number as the restored one.
+ * If the root of the subtree is a sequential znode, adds the sequence counter of its parent to the
+ * plan. The parent may have been deleted and recreated, which resets that counter. The undo must
+ * then raise the counter, or a later sequential znode could get the same number as the restored
+ * root.
  */
 async function withParentCounter(
   { zk }: Job,

@@ -30,8 +30,9 @@ export class Attempts {
   }
 
   /**
-   * Whether so many servers have refused the session that the client should ask a read-only server
-   * for a temporary session. With `isUrgent`, one refusal is enough.
+   * Checks whether the client should stop trying to resume its session, and ask a read-only server
+   * for a temporary one. That is the case after REFUSALS_MAX refusals in a row, or after one if
+   * `isUrgent` is true.
    */
   isRefused(isUrgent: boolean): boolean {
     return this.#refusals >= (isUrgent ? 1 : REFUSALS_MAX)

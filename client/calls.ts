@@ -65,8 +65,8 @@ export class Calls {
   }
 
   /**
-   * Returns the function that receives the body of the next answer piece by piece. Returns
-   * undefined if the request doesn't read its answer that way.
+   * Returns a function that receives the body of the answer to request `xid` piece by piece.
+   * Returns undefined if that request expects its answer in one piece.
    */
   stream(xid: number, bodyBytes: number): BodySink | undefined {
     const pending = this.#sent.peek()

@@ -21,9 +21,9 @@ export class Chroot {
   full(operation: string, path: string, suffix: string = ''): string {
     const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
-    // A suffix is given only for sequential znodes, and stands for the sequence number. With a
-    // suffix, the path '/' means a child of the root whose name is just that number. `add` can't be
-    // used here, because it would turn '/' into the chroot without a trailing slash.
+    // A suffix is given if `path` is only the beginning of a path, as for a sequential znode. In
+    // that case, '/' must keep its slash, because a name will follow it. `add` can't be used then,
+    // because it would turn '/' into the chroot without a trailing slash.
     return suffix === '' ? this.add(path) : this.prefix + path
   }
 

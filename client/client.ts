@@ -194,7 +194,8 @@ export class ZkClient {
     const asked = { operation: 'create', path }
     checkOptions(options, RULES.create, asked, arguments[3])
     const { type, write } = znodes.creation(data, options, asked)
-    // The name of a sequential znode may consist of its number only.
+    // The path of a sequential znode may end in a slash, because the server appends a number. So
+    // validate the path with '0' appended.
     const full = this.#chroot.full('create', path, options.sequential ? '0' : '')
     if (options.parents || options.protected) return await createWith(this, path, data, options)
     return await ask(

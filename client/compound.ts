@@ -91,8 +91,8 @@ export async function createProtected(
       return await create(childOf(parent, prefix))
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
-      // The create may have succeeded despite the error, so look for the znode. Do that even if the
-      // signal has aborted, because the znode must then be deleted.
+      // The create may have succeeded despite the error, so look for the znode. Look even if the
+      // caller has aborted, because in that case the znode must be found in order to be deleted.
       const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
       await retry.after(error)

@@ -10,7 +10,7 @@ const PING_MAX_MS = 9500
 
 export class Connection {
   readonly #handler: AnswerHandler
-  /** The requests that the next call of `take` returns. */
+  /** The requests that are waiting to be sent. `take()` returns their bytes. */
   requests: RequestFrames = new RequestFrames()
   #answers: AnswerFrames | undefined = undefined
   #heardMs = 0

@@ -1,17 +1,19 @@
 /**
- * Tracks how long a session is certain to exist, which is one session timeout after the leader last
- * heard of the client. A follower answers a request at once, but reports the session's activity to
- * the leader only with the next ping between the two servers (client.md "Session expiry"). So an
- * answer alone doesn't prove that the leader knows of the request. The client waits for the same
- * server to answer a second request, sent after the report was due. Only then does the client
- * assume that the leader knows of the first request.
+ * Tracks how long a session is certain to exist: until one session timeout after the leader last
+ * heard from the client.
+ *
+ * An answer alone doesn't prove that the leader has heard from the client. A follower answers a
+ * request at once, but tells the leader only when the two servers next exchange pings (client.md
+ * "Session expiry"). So the client sends a second request once the follower should have told the
+ * leader. If the same server answers that request too, the client assumes that the leader knows of
+ * the first request.
  */
 import { Xid } from '../lib/wire/opcodes.ts'
 
 /**
- * The fraction of the session timeout within which a follower reports a request to the leader.
- * Reporting takes up to half a tick, and a session timeout is at least two ticks unless
- * `minSessionTimeout` is lowered.
+ * How long a follower may take to tell the leader that a session is active, as a fraction of the
+ * session timeout. It takes up to half a tick. That is at most a quarter of the timeout, because a
+ * timeout is at least two ticks unless `minSessionTimeout` is lowered.
  */
 const REPORT_SHARE = 0.3
 /**
@@ -19,11 +21,15 @@ const REPORT_SHARE = 0.3
  * still knows it. The interval is given as a fraction of the session timeout.
  */
 const PROBE_SHARE = 0.1
-/** How long a guarded session waits for a silent server, as a fraction of the session timeout. */
+/**
+ * How long a guarded session (see `isGuarded`) waits for a server that doesn't answer, as a
+ * fraction of the session timeout.
+ */
 const SILENCE_SHARE = 0.3
 /**
- * The client remembers only a sample of its answered requests as evidence that the session is
- * alive. This is the minimum time between two samples, as a fraction of the session timeout.
+ * Answered requests are evidence that the session is alive, but the client records only some of
+ * them. This is the minimum time between two recorded requests, as a fraction of the session
+ * timeout.
  */
 const SAMPLE_SHARE = 0.02
 
@@ -33,9 +39,9 @@ const NEVER = Number.POSITIVE_INFINITY
 interface Touch {
   readonly sentMs: number
   /**
-   * The time by which the server should have reported this request to the leader. When the server
-   * answers another request that was sent at or after this time, the client assumes that the report
-   * has been made.
+   * The time by which the server should have told the leader about this request. The client assumes
+   * that the leader knows once the server has answered another request that was sent at or after
+   * this time.
    */
   readonly reportedMs: number
 }
@@ -49,8 +55,9 @@ export class Contact {
   /** The answered requests of this connection that the leader may not know of yet, oldest first. */
   #touches: Touch[] = []
   /**
-   * The xid of the request whose answer the client will use as the next evidence that the session
-   * is alive, or 0 if there is none. Only one such request is tracked at a time.
+   * The xid of the request that the client is tracking, or 0 if there is none. The answer to that
+   * request will serve as evidence that the session is alive. Only one request is tracked at a
+   * time.
    */
   #xid = 0
   #xidMs = 0
@@ -61,17 +68,18 @@ export class Contact {
   #openPings = 0
   #pingMs = 0
   /**
-   * The value that `#confirmedMs` had when `doubts` last reported that the session may have
-   * expired.
+   * The value of `#confirmedMs` at the time when `doubts()` last returned true. It keeps `doubts()`
+   * from reporting the same possible expiry twice.
    */
   #doubtedMs = Number.NEGATIVE_INFINITY
   #guards = 0
   #nextProbeMs = 0
 
   /**
-   * Whether only answers from the leader count as contact. Other answers can mislead, because a
-   * follower that has lost its leader keeps answering pings and reads until `syncLimit` has passed,
-   * which can be longer than the session's timeout.
+   * True if the session is guarded, which means that only answers that involve the leader prove
+   * that the session is alive. Other answers can mislead. A follower that has lost its leader keeps
+   * answering pings and reads until `syncLimit` has passed, which can take longer than the
+   * session's timeout.
    */
   get isGuarded(): boolean {
     return this.#guards > 0
@@ -93,8 +101,8 @@ export class Contact {
 
   /**
    * Returns the earliest time at which the session can expire if the leader doesn't hear from the
-   * client again. Returns Infinity if the method `doubts` has already warned that this time has
-   * passed.
+   * client again. If `doubts()` has already reported this possible expiry, returns Infinity
+   * instead.
    */
   doubtMs(timeoutMs: number): number {
     return this.#confirmedMs === this.#doubtedMs ? NEVER : this.certainUntilMs(timeoutMs)
@@ -112,8 +120,9 @@ export class Contact {
   }
 
   /**
-   * Returns when the client must send another request in order to stay sure that its session is
-   * alive. That request is a sync if the session is guarded, and a ping otherwise.
+   * Returns the time at which the client must send another request to stay sure that its session is
+   * alive. That request is a sync if the session is guarded (see `isGuarded`), and a ping
+   * otherwise.
    */
   probeAtMs(timeoutMs: number): number {
     if (this.#xid !== 0) return NEVER
@@ -143,9 +152,9 @@ export class Contact {
       this.#confirmedMs = sentMs
       return
     }
-    // The server has accepted the session, but the leader that it asked may have been replaced
-    // without knowing it yet. A guarded session (see `isGuarded`) needs better proof, so send a
-    // sync at once.
+    // The server asked its leader before it accepted the session. But that leader may not have
+    // noticed yet that a newer leader has replaced it. A guarded session (see `isGuarded`) needs
+    // better proof, so send a sync at once.
     this.#touches.push({ sentMs, reportedMs: nowMs })
     this.#nextProbeMs = nowMs
   }

@@ -241,7 +241,10 @@ export class Driver implements SessionOutputs {
     return this.#ports.clock.monotonicMs()
   }
 
-  /** Sets the driver's only timer. The timer may fire too early, but never too late. */
+  /**
+   * Makes sure that the driver's single timer fires no later than `session.wakeAtMs`. A timer that
+   * is already set for an earlier time is kept.
+   */
   #arm(): void {
     const { wakeAtMs } = this.session
     if (wakeAtMs >= this.#alarmAtMs) return

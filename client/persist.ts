@@ -58,7 +58,7 @@ export function throwIfAborted(signal: Signal | undefined): void {
   if (signal?.aborted === true) throw signal.reason
 }
 
-/** The pauses between the attempts of one request. */
+/** Decides how long to wait between the attempts of one request. */
 export class Retry {
   readonly #zk: Pick<RetryClient, 'backOff'>
   readonly #signal: Signal | undefined
@@ -127,8 +127,8 @@ async function repeat<T>(
 }
 
 /**
- * Waits for `work`, but rejects as soon as the signal aborts. The work continues in that case, and
- * its result is passed to `undo`.
+ * Waits for `work`, but rejects as soon as the signal aborts. The work itself keeps running after
+ * an abort. If it succeeds later, its result is passed to `undo`.
  */
 export async function orAbort<T>(
   work: Promise<T>,

@@ -16,7 +16,7 @@ export interface Children {
   readonly stat: Stat
 }
 
-/** The result of exists. */
+/** The result of the operation `exists`. */
 interface Found {
   /** The znode's Stat. Undefined if there is no znode. */
   readonly stat: Stat | undefined
@@ -100,8 +100,8 @@ async function askWatched<T>(
     return await ask(driver, request, signal)
   } finally {
     done()
-    // The server sets the watch even if the caller has aborted the request, so remove the watch
-    // again unless another watcher needs it.
+    // The server sets the watch even if the caller has aborted the request. So remove that watch
+    // from the server, unless this client has another watcher that needs it.
     if (signal?.aborted === true) void tidy(driver, full)
   }
 }

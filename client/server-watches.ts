@@ -18,11 +18,14 @@ export type WatchType = 'children' | 'data' | 'any' | LastingKind
 
 export const PERSISTENT_KINDS: readonly LastingKind[] = ['persistent', 'recursive']
 
-/** The persistent and recursive watches on the server, by their full paths. */
+/**
+ * Tracks the full paths at which the server has a persistent or recursive watch for this client.
+ */
 export class ServerWatches {
   /**
-   * The watched paths of each kind. They are updated as soon as a request is written, so they show
-   * the watches that the server will have when the next request arrives.
+   * The watched paths, for each kind of watch. A path is added or removed as soon as the client
+   * writes the request, without waiting for the answer. So the sets show which watches the server
+   * will have when it gets the client's next request.
    */
   readonly #paths = { persistent: new Set<string>(), recursive: new Set<string>() }
 
@@ -54,9 +57,10 @@ export class ServerWatches {
 
   /**
    * Returns the types of watches that the client can remove from the server at `path`. `used` lists
-   * the kinds of watches that the client still needs there, which the removal must not affect.
-   * Servers before 3.9 support only the types `children`, `data` and `any`. On those servers, a
-   * request for any of the three also removes persistent watches.
+   * the kinds of watches that the client still needs there, and those must survive the removal.
+   *
+   * Servers before 3.9 limit what is possible. They can remove only the types `children`, `data`
+   * and `any`, and removing any of these also removes persistent watches.
    */
   unneeded(path: string, used: ReadonlySet<WatchKind>): readonly WatchType[] {
     if (used.size === 0) return ['any']
@@ -65,8 +69,9 @@ export class ServerWatches {
       if (!usesData) return ['data']
       return used.has('child') ? [] : ['children']
     }
-    // Older servers can't remove only the recursive watch at a path. So that watch stays on the
-    // server for as long as any other watch at the path is needed.
+    // Older servers can't remove a recursive watch without also removing other watches at the same
+    // path. So the recursive watch stays on the server for as long as any other watch at the path
+    // is needed.
     const isNeeded = used.has('persistent') || used.has('child') || !this.has('recursive', path)
     return this.has('persistent', path) && !isNeeded ? ['persistent'] : []
   }

@@ -104,8 +104,8 @@ const NEVER = Number.POSITIVE_INFINITY
 
 /**
  * A sync request with which the client checks that the leader still knows the session (see
- * `guard`). It is marked as a write, because writes aren't sent again after a reconnect. The next
- * connection sends its own sync.
+ * `guard`). It is marked as a write only so that it isn't sent again after a reconnect. The new
+ * connection sends a sync of its own anyway.
  */
 const PROBE: Call = {
   operation: 'sync',
@@ -166,8 +166,9 @@ export class Session {
    */
   #expiresAtMs = NEVER
   /**
-   * True from a call of `SessionOutputs.doubted` until the session is confirmed again. Also true
-   * while there is no session.
+   * True from the moment that the client reports that its session may have expired
+   * (`SessionOutputs.doubted`), until the session is confirmed again. Also true while there is no
+   * session.
    */
   #isDoubted = true
   #end: { readonly code: ZkErrorCode; readonly reason: string | undefined } | undefined = undefined
@@ -232,9 +233,9 @@ export class Session {
     this.#greetedMs = nowMs
     this.#phase = 'greeting'
     this.#connection.open(nowMs)
-    // Fall back to a read-only session sooner if the real session is about to expire. Normally the
-    // client waits until three servers have refused it. With few servers left, that can take longer
-    // than the session lasts.
+    // Normally the client falls back to a read-only session after three servers have refused to
+    // resume its real session. If few servers are left, three refusals can take longer than the
+    // session lasts. So fall back sooner if the real session is about to expire.
     const isUrgent = nowMs >= this.#expiresAtMs - this.#timeoutMs
     this.#isTemporarySession =
       this.#options.readOnly && this.#session !== undefined && this.#attempts.isRefused(isUrgent)
@@ -253,9 +254,10 @@ export class Session {
 
   received(bytes: Uint8Array, nowMs: number): void {
     this.#nowMs = nowMs
-    // If the session may have expired by now, report that before handling the answers. A timer
-    // normally reports it, but the timer may be late. Callers may already have seen that
-    // `isInDoubt` is true, and these answers could reset it before any listener was told.
+    // If the session may have expired by now, tell the listeners before handling the answers. A
+    // timer normally does that, but the timer may be late. The application may already have seen
+    // that `isInDoubt` is true. Without this call, the answers could make it false again, and no
+    // listener would ever be told.
     this.#emitIfDoubted()
     try {
       this.#connection.received(bytes, nowMs)
@@ -265,7 +267,8 @@ export class Session {
   }
 
   /**
-   * Continues a Kerberos login with its first message, or with the reason why there is no ticket.
+   * Handles the result of `askForTicket`, and continues the Kerberos login. `opening` has the
+   * login's first message. If it is a string, it says why no ticket could be obtained.
    */
   ticketCame(opening: Opening | string, nowMs: number): void {
     this.#nowMs = nowMs
@@ -437,8 +440,8 @@ export class Session {
   /** Gives up because no server has accepted the session in time. */
   #unreached(): void {
     this.#expiresAtMs = NEVER
-    // The servers may come back with older data or with none. They would refuse a client that has
-    // seen later zxids, so forget the zxids.
+    // The servers may come back with older data or with none. They would then refuse this client,
+    // because it has seen later zxids than theirs. So forget the zxids that the client has seen.
     if (this.#options.renew) [this.#lastZxid, this.#lastEventZxid] = [0n, 0n]
     if (this.#options.renew && this.#session === undefined) return
     this.#expired('the session has expired, because no server was reached within its timeout')
@@ -481,8 +484,9 @@ export class Session {
       this.#ask(1, OpCode.closeSession)
       this.#push()
       this.#drop('another session is not needed')
-      // `#drop` has just counted this connection as a refusal by the server. Reset the count of
-      // refusals, or the next attempt could ask for a temporary session again.
+      // `#drop` has just counted this connection as one on which the server refused the session.
+      // Reset that count. A high count would make the next attempt ask for a temporary session
+      // again.
       this.#attempts.accepted()
       return
     }
@@ -513,7 +517,8 @@ export class Session {
   }
 
   #answered(xid: number, zxid: bigint, err: number, reader: Reader): void {
-    // A server without a quorum does not know whether the session still exists.
+    // An answer normally shows that the session is still alive. An answer from a read-only server
+    // doesn't, because a server without a quorum can't know that.
     if (!this.#isReadOnly) {
       this.#contact.answered(xid, err === ErrorCode.ok, this.#nowMs, this.#timeoutMs)
     }
@@ -528,9 +533,10 @@ export class Session {
     } else if (xid === Xid.ping) {
       this.#connection.pingAnswered()
     } else if (xid === Xid.notification) {
-      // Don't update `lastZxid` from an event. One change can cause several events, and the
-      // connection may break before all have arrived. The next server reports only changes after
-      // `lastZxid`, so it would never send the remaining events.
+      // Don't update `lastZxid` from a watch event. One change can cause several events, and the
+      // connection may break before all of them have arrived. When the client restores its watches,
+      // the server reports only changes after `lastZxid`. If `lastZxid` already included this
+      // change, the remaining events would be lost.
       this.#lastEventZxid = maxOf(this.#lastEventZxid, zxid)
       const type = reader.int()
       reader.int()
@@ -538,8 +544,9 @@ export class Session {
     } else if (xid === Xid.auth) {
       this.#login.authAnswered(err)
     } else if (xid === Xid.setWatches && WATCHES_REFUSED.includes(err)) {
-      // The server has refused to restore the watches, so their callers would wait forever. Drop
-      // the connection, so that the next connection tries again from the same zxid.
+      // The server has refused to restore the watches, so the application would wait forever for
+      // their events. Drop the connection. The next connection tries again to restore the watches,
+      // from the same zxid.
       this.#drop('the server refuses to restore the watches')
     }
     this.#emitIfCertain()

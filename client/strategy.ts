@@ -65,10 +65,10 @@ const random: Choose = (servers, { seed }) => {
 }
 
 /**
- * Uses `turn` to choose the whole order of the servers, and not only the first one. It treats
- * `turn` as a mixed-radix number, whose first digit chooses the first server, whose next digit
- * chooses among the rest, and so on. That way, the clients of a failed server are also spread
- * evenly over the others.
+ * Derives the whole order of the servers from the client's number, `turn`. With n servers, `turn %
+ * n` chooses the first server. The quotient of that division chooses among the remaining servers in
+ * the same way, and so on. Clients with the same first choice thus have different second choices,
+ * so the clients of a failed server spread evenly over the other servers.
  */
 const roundRobin: Choose = (servers, { turn }) => {
   const left = [...servers]

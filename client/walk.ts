@@ -36,8 +36,8 @@ const BATCH_CHARACTERS = 200_000
 const NAMES_BYTES: number = 4 << 20
 /**
  * The walk stores a znode's full path only up to this length. For a longer path it stores only the
- * last component, and rebuilds the path when needed. A walk may share its memory limit with a
- * member, and the full paths of deeply nested znodes could use up that memory.
+ * last component, and rebuilds the path when needed. The full paths of deeply nested znodes could
+ * take a lot of memory, and the process may share its memory limit with a member.
  */
 const KEPT_PATH_LENGTH = 256
 
@@ -49,7 +49,10 @@ class Place<T> {
   names: Iterator<string, undefined> | undefined
   /** The number of children that have been started but not finished. */
   pending = 0
-  /** The whole path if it begins with a slash, and otherwise only the last component. */
+  /**
+   * The znode's full path, which begins with a slash, or only its name if the path is longer than
+   * `KEPT_PATH_LENGTH`.
+   */
   readonly #text: string
 
   constructor({ path, name, parent }: Next<T>, { state, children }: Entered<T>) {

@@ -23,8 +23,8 @@ export type WatchEventType =
   | 'childrenChanged'
   /**
    * The watch was restored on a new connection. Persistent and recursive watches don't report the
-   * changes that were made while the client was disconnected, so read the data again if it must be
-   * current. One-shot watches miss nothing.
+   * changes that were made while the client was disconnected. So read the data again if you need
+   * its current state. One-shot watches do report such changes.
    */
   | 'reconnected'
 
@@ -91,8 +91,9 @@ export class Watches {
   }
   readonly #expected = new Map<string, Expectation>()
   /**
-   * The paths with a watch that can't be removed from the server yet. The next answer or event for
-   * such a path may make its watch removable. So each path maps to a function that checks again.
+   * The paths at which an unneeded watch may have to stay on the server for now. The next answer or
+   * event for such a path may make the watch removable. Each path maps to the function that then
+   * checks again.
    */
   readonly #untidy = new Map<string, () => void>()
   /**
@@ -119,8 +120,10 @@ export class Watches {
 
   /**
    * Adds the one-shot watch that a read has set. `stat` is the result of the read, or undefined if
-   * the znode doesn't exist. The event for a change after the read may have arrived before the
-   * read's answer. In that case, the watcher is called at once instead.
+   * the znode doesn't exist.
+   *
+   * The znode may have changed after the read, and the event may have arrived before the read's
+   * answer. In that case, the watcher is called at once, and no watch is added.
    */
   addOnce(
     kind: OnceKind,
@@ -158,8 +161,8 @@ export class Watches {
   }
 
   /**
-   * Returns the types of the watches at this path that can be removed from the server. A later
-   * answer or event may make more watches removable. In that case, `again` is called when the
+   * Returns the types of watches that can be removed from the server at this path. If a later
+   * answer or event could make more watches removable, the callback `again` is called when that
    * answer or event arrives.
    */
   unneeded(path: string, again: () => void): readonly WatchType[] {
@@ -190,8 +193,8 @@ export class Watches {
     const isRepeated = name === 'childrenChanged' && path === this.#inferred
     if (name === 'childrenChanged') this.#inferred = undefined
     this.#fire(name, path, zxid, isRepeated)
-    // Before 3.9, a recursive watch keeps the server from reporting `childrenChanged` at its path.
-    // So the client infers that event when a child is created or deleted.
+    // Servers before 3.9 don't report `childrenChanged` for a path that has a recursive watch. So
+    // when a child of such a path is created or deleted, the client generates that event itself.
     const parent = parentOf(path) || '/'
     const isOfChild = (name === 'created' || name === 'deleted') && path !== '/'
     if (!isOfChild || !this.server.has('recursive', parent)) return
@@ -206,8 +209,8 @@ export class Watches {
     // Recursive watches don't get `childrenChanged`, because they get `created` and `deleted` for
     // the children.
     if (name !== 'childrenChanged') this.#seeAbove(path, met)
-    // After a reconnect, the server sends events for the changes that the client has missed. These
-    // events have no zxid.
+    // An event may have no zxid. That happens after a reconnect, when the server sends events for
+    // the changes that the client has missed.
     const cause = zxid > 0n ? zxid : undefined
     this.#expected.get(path)?.early.push({ type: name, zxid: cause })
     for (const [watcher, chroot] of met) {

@@ -102,8 +102,8 @@ export class Watching {
     const full = this.#chroot.full('removeWatches', path)
     const { session, watches } = this.#driver
     // One watch on the server may serve several watcher functions in this client. If other watchers
-    // may still need the server's watch, remove only the matching functions here. `tidy` then
-    // removes the server's watch if no watcher is left for it.
+    // may still need the server's watch, remove the matching functions only from the client's own
+    // list. `tidy` then removes the server's watch if no watcher is left for it.
     const isShared = watch !== undefined || (type !== 'any' && watches.server.covers('data', full))
     if (!isShared) {
       const isLocal = local && session.state === 'connecting'

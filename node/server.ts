@@ -63,7 +63,7 @@ export interface ServerPorts {
   readonly loop?: EventLoop
   readonly random: Random
   readonly hash: Hash
-  /** A native CRC, which is faster than the built-in one for long values. */
+  /** A native CRC-32 function. For long values, it is faster than our JavaScript implementation. */
   readonly crc32?: Crc32
   readonly log: Log
   readonly audit: Audit
@@ -72,13 +72,16 @@ export interface ServerPorts {
   readonly network: (quorum: QuorumConfig, memory: NetworkMemory) => Network
   readonly configFiles: ConfigFiles
   /**
-   * Stores the other voters' memory limits for the tree. Without it, they are forgotten at a
-   * restart.
+   * Saves how much memory each of the other voters has for the tree. If this store is absent, the
+   * member forgets those limits when it restarts.
    */
   readonly treeLimits?: TreeLimitStore
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
-  /** The subtrees to which users are confined, if those may change while the member runs. */
+  /**
+   * Looks up the subtrees to which a user is confined. It is set only if those subtrees can change
+   * while the member runs.
+   */
   readonly subtreesOf?: SubtreesOf | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
   readonly acceptor?: Acceptor | undefined
@@ -115,11 +118,11 @@ export class Server {
   #whitelist!: ReadonlySet<string>
   readonly #roleTasks: RoleTasks
   readonly #housekeeping: Housekeeping
-  /** The present transaction log. A restore or a snapshot starts a new file. */
+  /** The writer of the transaction log. It starts a new log file after a restore or a snapshot. */
   #log: LogWriter | undefined = undefined
   /**
-   * Called with the first transaction that a standalone server proposes (see `StandaloneDisk`). The
-   * field is cleared after that call.
+   * Called with the first transaction that a standalone server proposes, and then cleared. It is
+   * set only if that server runs on the data of an ensemble member (see `StandaloneDisk.onFirst`).
    */
   #onFirst: StandaloneDisk['onFirst'] = undefined
   #lastLogged: StandaloneDisk['lastLogged'] = undefined
@@ -301,9 +304,9 @@ export class Server {
     const { clock } = this.#ports
     const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // If this member is the leader but accepts no writes, it is holding up the whole ensemble. So
-      // close all connections without waiting for their requests. This happens if its hand-over is
-      // stuck, or if the others have just elected it.
+      // A stopping member can be the leader although it accepts no more writes. This happens if its
+      // hand-over of leadership is stuck, or if the others have just elected it. It then blocks the
+      // whole ensemble, so close all connections without waiting for their requests.
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
@@ -324,8 +327,8 @@ export class Server {
   }
 
   /**
-   * Replaces the database with the snapshot in `body` (see `restore`). Rejects if the ensemble does
-   * not agree.
+   * Replaces the database with the snapshot in `body` (see `restore`). In an ensemble, this rejects
+   * unless this member is the only voter.
    */
   async #restore(body: AsyncIterable<Uint8Array>): Promise<Zxid> {
     const { pipeline, snapshots, ensemble } = this
@@ -446,8 +449,8 @@ export class Server {
       mayHandOver: quorum.leader.autoHandOver,
       moveClients: percentage => {
         const { moveClientsWhenSlow: moved } = quorum
-        // Close connections with pending requests too, because on a slow member, a busy client
-        // always has a request pending.
+        // Also close connections that have pending requests. On a slow member, a busy client always
+        // has a request pending, so it would otherwise never be moved.
         const request = { percentage, exemptsOwners: moved !== 'all', closesBusy: true }
         if (moved !== 'none') void this.#shed(request)
       },
@@ -468,12 +471,13 @@ export class Server {
         this.#roleTasks.begin(role)
         this.snapshots.resume()
         recordLostAcls(this.pipeline, this.snapshots)
-        // Don't start snapshots until the role is established. If the disk turns out to belong to
-        // another ensemble, it must stay untouched.
+        // Snapshots start only now that the member serves. Before this point, its disk might have
+        // turned out to belong to another ensemble, and such a disk must stay untouched.
         this.snapshots.startIfNeeded()
         timers.soon(() => this.#housekeeping.decideOnWrites())
-        // Look for set-aside data at once, because an administrator who chose the wrong history
-        // will need that folder immediately.
+        // The member may just have saved its old data in a `set-aside` folder before replacing that
+        // data. Report such a folder at once, because an administrator who chose the wrong history
+        // in a recovery needs it immediately.
         void this.#housekeeping.setAside.check()
       },
       onLooking: () => this.#roleTasks.end(),
@@ -542,9 +546,9 @@ export class Server {
   }
 
   /**
-   * Handles a full disk, and resolves to true if the write should be tried again. If there is no
-   * other voter, this member deletes its ballast file, which exists only to reserve disk space.
-   * That lets it serve for as long as possible.
+   * Handles a full disk, and resolves to true if the write should be tried again. If this member is
+   * the only voter, it first frees space by deleting its ballast file, so that it can serve for as
+   * long as possible. That file exists only to reserve disk space.
    */
   async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this

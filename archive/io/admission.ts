@@ -1,5 +1,6 @@
 /**
- * Decides whether a new timeline may begin, and claims the archive for it (archive.md "Ownership").
+ * Decides whether an archiver may begin a new timeline, and records that timeline as the archive's
+ * owner (archive.md "Ownership").
  */
 import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
 import { RESTORED_EPOCH_MIN, timelinesInLine } from '../descent.ts'
@@ -42,13 +43,13 @@ export interface Candidate extends EnsembleIdentity {
    */
   readonly contradicts: string | undefined
   /**
-   * True if the archive had no timeline of this ensemble when the archiver asked the leader for
-   * `tree`.
+   * True if the archive had no timeline of this ensemble at the time when the archiver requested
+   * the leader's tree.
    */
   readonly foundNone: boolean
   /**
-   * The writer of this archiver's previous timeline, which it wrote for an ensemble at the same
-   * addresses.
+   * The object with which this archiver wrote its previous timeline. That timeline was for an
+   * ensemble at the same addresses as this one.
    */
   readonly former: TimelineWriter | undefined
 }
@@ -81,15 +82,17 @@ export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
 /**
- * Another archiver counts as stopped if it writes nothing for about three of its upload intervals.
- * Normally this archiver watches it for that whole period. If the period is longer than this
- * constant, the time since the other archiver's last write counts towards the period. The wait
- * still lasts at least as long as this constant.
+ * Limits how long we wait to see whether another archiver has stopped. An archiver counts as
+ * stopped if it writes nothing for about three of its upload intervals, and normally we wait for
+ * that whole period. If the period is longer than this constant, we shorten the wait by the time
+ * that has already passed since that archiver's last write. The shortened wait is never less than
+ * this constant.
  */
 const WATCHED_MAX_MS = 20_000
 /**
- * A full copy with more znodes than this is assumed to hold user data, and isn't loaded to check
- * that. The leader's tree is already in memory, so loading a large copy would be costly.
+ * A full copy with more znodes than this is assumed to hold user data, so we don't load it to find
+ * out. Loading a large copy would be costly, because the archiver already holds the leader's tree
+ * in memory.
  */
 const EMPTY_ZNODES_MAX = 10_000
 
@@ -116,9 +119,9 @@ export async function admit(
 }
 
 /**
- * Finds the last timeline that was written for the candidate's ensemble. An Apache ZooKeeper
- * ensemble has no ensemble id to compare. In that case, we look for the timeline that contains the
- * creation of the ensemble's oldest znode.
+ * Finds the last timeline that was written for the candidate's ensemble. We normally recognise it
+ * by the ensemble id, but Apache ZooKeeper ensembles have no id. For those, we look for the
+ * timeline that contains the creation of the ensemble's oldest persistent znode.
  */
 async function lastWrittenBy(
   store: Store,
@@ -155,9 +158,10 @@ async function admitAfter(
       return COLLISION
     case 'follows-if-silent':
       if (await areSilent(options, catalog, [parent])) break
-      // Refuse permanently if this ensemble may be a clone of the ensemble that owns the archive.
-      // Otherwise the clone's archiver would keep trying. It would then be admitted as soon as the
-      // owner's archiver paused for a moment, for example during a restart.
+      // The archiver that owns the archive is still writing. Make the refusal permanent if this
+      // ensemble may be a clone of the owner's ensemble. Otherwise the clone's archiver would keep
+      // trying. It would then be admitted as soon as the owner paused for a moment, for example
+      // during a restart.
       return refused('whose archiver still writes', succession.mayBeClone)
     case 'follows':
       break
@@ -225,9 +229,9 @@ async function holdsWitness(
 
 /**
  * Checks whether `window`, a restorable period of the archive, contains `witness`. The witness is
- * the transaction that wrote the tree's oldest znode. The search begins in the segment that covers
- * the witness's zxid. If that fails, it continues in the first readable full copy that was taken at
- * or after that zxid.
+ * the transaction that wrote the tree's oldest persistent znode. We look first in the segment that
+ * covers the witness's zxid. If the witness isn't found there, we look in the first readable full
+ * copy that was taken at or after that zxid.
  */
 async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
   const at = witness.zxid
@@ -251,9 +255,11 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
 
 /**
  * Checks whether the timelines in `line` hold data that the candidate ensemble lacks. This check is
- * used if none of the candidate's persistent znodes can be traced to those timelines. A tree
- * without such znodes isn't necessarily new. It may have been restored from a backup that was taken
- * after all znodes had been deleted. The Stat of its root then still counts those deletions.
+ * used if none of the candidate's persistent znodes can be traced to those timelines.
+ *
+ * A candidate without persistent znodes isn't necessarily a new ensemble. It may have been restored
+ * from a backup that was taken after all znodes had been deleted. We can recognise that case,
+ * because the Stat of the root still counts those deletions.
  */
 async function lacksData(
   store: Store,

@@ -73,7 +73,10 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
   }
 }
 
-/** Passes each transaction after `after` to `take` exactly once, until `take` returns false. */
+/**
+ * Calls `take` exactly once for each transaction that is newer than the zxid `after`. Stops if
+ * `take` returns false.
+ */
 export async function walk(
   store: Store,
   after: Zxid,
@@ -121,17 +124,18 @@ export async function replayChain(
 }
 
 /**
- * Verifies a chain (`copy` and the segments after it) by restoring it. If there is a later full
- * copy, the chain is restored up to that later copy, and both must give the same tree. Otherwise
- * the chain is restored up to the last transaction of `window`. Rejects with ArchiveError.
+ * Verifies a chain, which is the full copy `copy` and the segments after it, by restoring it. If
+ * `window` has a later full copy, the restore stops at that copy's zxid, and the resulting tree
+ * must match that copy. Otherwise the restore continues to the last transaction of `window`.
+ * Rejects with ArchiveError.
  */
 export async function verifyChain(store: Store, window: Window, copy: Copy): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
   const target: Target = next === undefined ? NEWEST : { kind: 'zxid', zxid: next.zxid }
   const { database } = await replayChain(store, chainFrom(window, copy), target)
-  // The restored tree is compared with the digest in the manifest of the next full copy. If that
-  // manifest is damaged, skip the comparison. The damage affects only a restore that starts from
-  // the next copy.
+  // Compare the restored tree with the digest in the manifest of the next full copy. If that
+  // manifest is damaged, skip the comparison instead of failing. The chain that is being verified
+  // can be restored without that manifest.
   const manifest = next && (await readManifest(store, next).catch(unlessDamage))
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
@@ -146,10 +150,10 @@ export async function verifyChain(store: Store, window: Window, copy: Copy): Pro
 const STEP_BACK_TOLERATED_MS = 5000
 
 /**
- * Throws if a restore to a time has stopped too early because the leader's clock was wrong. Such a
- * restore stops at the first transaction whose timestamp is later than the requested time. If that
- * timestamp is far ahead of the timestamps after it, the restore would silently end long before the
- * requested time.
+ * Throws if a wrong clock on the leader has made a point-in-time restore stop too early. The
+ * restore stops at the first transaction whose timestamp is later than the requested time. But the
+ * clock may have been ahead at that transaction, and been set back afterwards. The restore would
+ * then silently omit later transactions that happened before the requested time.
  */
 function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
   if (next === undefined) return
@@ -236,9 +240,9 @@ export class ArchiveHistory implements History {
   }
 
   /**
-   * Passes the transactions of one history to `reader`, without duplicates. Each of the `windows`
-   * is a period that can be restored. Windows can overlap if two archivers have each begun a
-   * timeline.
+   * Passes the transactions in `windows` to `reader`, without duplicates. Each window is a period
+   * that can be restored, and all of them belong to the same history. Windows can overlap if two
+   * archivers have recorded the same transactions in separate timelines.
    */
   async #readOnce(
     windows: readonly Window[],

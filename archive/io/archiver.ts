@@ -127,8 +127,8 @@ export class Archiver {
     if (refusal !== undefined) return { reason: 'NotOwner', message: refusal }
     if (failure !== undefined) return failure
     if (fork?.isContested === true) return { reason: 'Forked', message: fork.message }
-    // Report lost backups only until the next full copy is stored. If this report stayed on for the
-    // whole retention period, it would hide any new fault.
+    // Report the loss of old backups as a fault only until the next full copy is stored. If the
+    // fault were reported for the whole retention period, it would hide any new fault.
     const damage = findings?.olderDamage ?? (findings?.soundMs.length === 1 ? loss : undefined)
     if (damage !== undefined) {
       const message = `${damage}; the newest full copy and what follows it are sound`

@@ -52,8 +52,9 @@ export function isInsideDataDir(folder: string): boolean {
 }
 
 /**
- * Returns the restore that the directory's current data came from, if any. The file that records a
- * restore isn't proof enough, because it remains when `version-2` is moved away.
+ * Returns the details of the restore that produced the directory's current data, if any. Those
+ * details are stored in a file, which remains even if `version-2` is moved away. So this function
+ * also checks that the data has reached the epoch of that restore.
  */
 export async function earlierRestore(dataDir: string): Promise<Restored | undefined> {
   const restored = await readFile(join(dataDir, RESTORED_FROM_FILE), 'utf8')
@@ -66,8 +67,9 @@ export async function earlierRestore(dataDir: string): Promise<Restored | undefi
 
 /**
  * Writes a restored state into a data directory, which must hold no data yet. The folder
- * `version-2` is created atomically. The state gets a zxid in a new, higher epoch. With its old
- * zxid, the members would refuse clients that have seen a later zxid in the original ensemble.
+ * `version-2` is created atomically. The restored state gets a zxid in a new, higher epoch. If it
+ * kept its old zxid, the members would refuse clients that have seen a later zxid in the original
+ * ensemble.
  */
 export async function writeDataDirectory(
   dataDir: string,

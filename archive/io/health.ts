@@ -23,9 +23,9 @@ export interface HealthFindings {
   /** When the newest chain was last verified by a test restore. */
   readonly verifiedMs: number
   /**
-   * Damage that affects only older restore points: either a gap before the only usable full copy,
-   * or a failed test restore from the second-newest full copy. It is reported until the next full
-   * copy is taken.
+   * Describes damage that affects only older restore points. This is either a gap in the backups
+   * before the only usable full copy, or a failed test restore from the second-newest full copy.
+   * The damage is reported until the next full copy is taken.
    */
   readonly olderDamage: string | undefined
 }
@@ -70,9 +70,10 @@ export class Health {
   }
 
   /**
-   * Checks quickly whether the archive still looks as expected. It lists only the folder `OWNERS`,
-   * this timeline's full copies and its newest segments. Returns false if the whole archive should
-   * be examined. `confirmed` is the last zxid that the store has acknowledged.
+   * Checks quickly whether the archive still looks as expected. It lists only the records of who
+   * owns each timeline (`OWNERS`), this timeline's full copies and its newest segments. Returns
+   * false if the whole archive should be examined. `confirmed` is the last zxid that the store has
+   * acknowledged.
    */
   async isUnchanged(confirmed: Zxid): Promise<boolean> {
     const store = this.#store
@@ -128,8 +129,9 @@ export class Health {
     const [newest = window.copies[0], ...older] = window.copies.toReversed()
     await verifyChain(this.#store, window, newest)
     let olderDamage = older.length === 0 ? holes.at(-1) : undefined
-    // Also test the older full copies, back to the one that was the newest at the last test. There
-    // may be several, because a second archiver may have added copies since then.
+    // Also test the older full copies, back to the one that was the newest at the last test. That
+    // is usually just the previous copy. There can be more if a second archiver has added copies
+    // since the last test.
     const count = older.findIndex(each => keyOf(each) === this.#verified) + 1
     for (const copy of older.slice(0, Math.max(1, count))) {
       // Skip a full copy if a lifecycle rule of the store has moved it or its segments to cold

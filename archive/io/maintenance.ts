@@ -19,7 +19,7 @@ import { readCatalog } from './read-catalog.ts'
 import type { Recorder } from './recorder.ts'
 import type { TimelineWriter } from './timeline-writer.ts'
 
-/** Returns when the next full copy is due after a given time. */
+/** Returns the time of the first scheduled full copy after `afterMs`. */
 export type Schedule = (afterMs: number) => number
 
 /** Parses a cron expression with five fields, in UTC. Throws an Error that says what is wrong. */
@@ -70,9 +70,9 @@ interface TimelineState {
 const POLL_MS = 250
 const REQUESTS_MAX = 100
 /**
- * Limits how often the whole archive is listed. On average, listings may cost this many requests to
- * the store per check interval. A large archive takes many requests to list, so it is listed less
- * often.
+ * Limits how often the whole archive is listed. On average, listing may use this many store
+ * requests per interval between two checks (`checkMs`). A large archive takes many requests to
+ * list, so it is listed less often.
  */
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
@@ -156,9 +156,10 @@ export class Maintenance {
     const asked = [...this.#requests].flatMap(([name, copy]) => (copy === null ? [name] : []))
     try {
       const status = await this.#storeCopy(state)
-      // Clear `hasRecords`, so that the next check rewrites the timeline's header and owner record.
-      // The store may have a lifecycle rule that deletes old objects. Rewriting the two keeps them
-      // from being deleted while the timeline is still in use.
+      // Clear `hasRecords`, so that the next check rewrites the timeline's header and its
+      // duplicate, the owner record. The store may have a lifecycle rule that deletes old objects.
+      // Rewriting these two objects keeps them too young for such a rule while the timeline is in
+      // use.
       Object.assign(state, { copyFailure: undefined, hasRecords: false })
       this.#pruner.retry()
       this.#notBeforeMs.listing = 0

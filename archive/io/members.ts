@@ -144,9 +144,9 @@ function serverLines(zooCfg: string): string {
 }
 
 /**
- * Parses a member's zoo.cfg. The parser needs a `myid`, and the archiver has none, so it borrows
- * the id of a member. With the wrong id, parsing can fail because the file's client port differs
- * from the one in that id's `server.N` line. So each member's id is tried in turn.
+ * Parses a member's zoo.cfg. The parser needs a `myid`, but the archiver has none, so it borrows a
+ * member's id. Parsing can fail with the wrong id, because that id's `server.N` line may contradict
+ * the client port in the file. So each member's id is tried in turn.
  */
 function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
   const readAs = (id: string | undefined): Config => {

@@ -61,9 +61,9 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
 }
 
 /**
- * Writes a header or an owner record. Other objects are read back after writing, but these two
- * aren't, because a second archiver may overwrite them with different content. If the store loses
- * the write, the next listing of the store reveals that.
+ * Writes a timeline's header, or its duplicate (the owner record). Unlike other objects, these two
+ * aren't read back for verification, because a second archiver may overwrite them with different
+ * content. If the store loses the write, the next listing of the store's objects reveals the loss.
  */
 export function writeHeader(
   store: Store,

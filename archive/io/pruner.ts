@@ -21,9 +21,9 @@ export interface PrunerOptions {
 }
 
 /**
- * The retention period that this archiver applies, and the id of the history that it is archiving.
- * The archive may also hold backups of other histories. If those were recorded with a longer
- * retention period, the longer period applies to them.
+ * The retention period of this archiver, and the id of the history that it is archiving. The
+ * archive may also hold backups of other histories. If a longer retention period is recorded for
+ * such a history, its backups are kept for that longer period.
  */
 interface OwnWindow {
   readonly history: string | undefined
@@ -93,9 +93,9 @@ export class Pruner {
    */
   #sinceMs(retentionMs: number): number {
     const leader = this.#leaderClock
-    // We learn the leader's time from its transactions. Ignore that clock if there has been no
-    // transaction for a whole retention period. That is safe, because the ensemble's data hasn't
-    // changed in that time.
+    // We know the leader's clock only from the timestamps of its transactions. Ignore that clock if
+    // there has been no transaction for a whole retention period. That is safe, because the
+    // ensemble's data hasn't changed in that time.
     const byLeaderMs = leader.ageMs > retentionMs ? Number.POSITIVE_INFINITY : leader.nowMs
     return Math.min(Date.now(), this.#storeClock.nowMs, byLeaderMs) - retentionMs
   }

@@ -38,9 +38,9 @@ export async function readCatalog(store: Store): Promise<Catalog> {
     })
     return listed
   }
-  // Read the owner records before listing the timelines. An owner record is `pending` until the
-  // first full copy of its timeline has been stored. So if a record that we read isn't pending, the
-  // later listing is sure to include that copy.
+  // Read the owner records first, and list the timelines afterwards. An owner record says `pending`
+  // until the first full copy of its timeline has been stored. With this order, a record that no
+  // longer says `pending` guarantees that our listing includes that copy.
   const catalog = catalogOf(
     store.location,
     [...(await read(OWNERS)), ...(await read(ROOT))],

@@ -80,9 +80,9 @@ export interface RecorderReport {
  */
 const LAST_READS_MS = 200
 /**
- * An archiver that is refused access to the archive tries again when the archive's owner records
- * change. It checks them every `checkMs`. After this many checks, it tries again even if nothing
- * has changed.
+ * If the archiver is refused access to the archive, it checks the archive's owner records every
+ * `checkMs`, and tries again when they change. After this many checks, it tries again even if
+ * nothing has changed.
  */
 const REFUSED_CHECKS = 60
 
@@ -103,9 +103,9 @@ export class Recorder {
   readonly #refusalBackoff: Backoff = new Backoff(200, 600_000)
   #writer: TimelineWriter | undefined = undefined
   /**
-   * The most recent writer whose timeline is known to belong to this ensemble. That is known after
-   * the ensemble's leader has continued the timeline, or after admission.ts has allowed the
-   * timeline to begin.
+   * The writer of the most recent timeline that is known to belong to this ensemble. We know that a
+   * timeline belongs to it if the ensemble's leader has continued the timeline, or if admission.ts
+   * has allowed the timeline to begin.
    */
   #proven: TimelineWriter | undefined = undefined
   /**
@@ -120,8 +120,8 @@ export class Recorder {
    */
   #broken: { readonly writer: TimelineWriter; readonly error: HistoryBreak } | undefined = undefined
   /**
-   * The position of the newest timeline among the archive's timelines, such as which ones it
-   * follows. The field is set only if the newest timeline was accepted as the successor of another
+   * The header fields that relate the newest timeline to the earlier ones, such as which timelines
+   * it follows. This is set only if the newest timeline was accepted as the successor of another
    * one.
    */
   #succession: TimelinePlacement | undefined = undefined
@@ -139,8 +139,8 @@ export class Recorder {
   }
 
   /**
-   * Returns the current writer if its timeline exists in the store and is known to belong to this
-   * ensemble.
+   * Returns the writer of the current timeline. Returns undefined unless that timeline exists in
+   * the store and is known to belong to this ensemble.
    */
   get timeline(): TimelineWriter | undefined {
     const writer = this.#writer
@@ -152,8 +152,8 @@ export class Recorder {
   }
 
   /**
-   * While writes to the store are failing, returns the position among the archive's timelines that
-   * the new timeline is waiting to take. Returns undefined if writes succeed, or if no timeline was
+   * Tells where a new timeline belongs in the archive, if that timeline may be blocked because
+   * writes to the store are failing. Returns undefined if writes succeed, or if no timeline was
    * accepted as the successor of another one.
    */
   get blocked(): TimelinePlacement | undefined {
@@ -178,9 +178,9 @@ export class Recorder {
     // attempt may make the leader send its whole tree, which is expensive.
     const backoff = new Backoff(100, 60_000)
     while (!signal.aborted) {
-      // Before connecting again, wait until the pending uploads have finished. One of them may be a
-      // whole tree. The leader could send another tree over the new connection, which would double
-      // the memory use.
+      // Before connecting again, wait until the pending uploads have finished. One of those uploads
+      // may hold a whole tree in memory. If the leader sent another tree over the new connection,
+      // the memory use would double.
       if (this.#isFull || this.#writer?.stored === undefined) await drained()
       if (this.#writer === undefined) {
         this.#outbox.add(0, () => this.#resume())
@@ -302,8 +302,8 @@ export class Recorder {
   }
 
   /**
-   * Begins a new timeline whose first full copy is `tree`. Later transactions wait in the outbox
-   * until admission.ts has accepted the timeline.
+   * Begins a new timeline whose first full copy is `tree`. Later transactions wait in the upload
+   * queue (`Outbox`) until admission.ts has accepted the timeline.
    */
   #begin(link: Link, tree: ReceivedTree): void {
     const identity = this.#identityOf(link)
@@ -329,8 +329,9 @@ export class Recorder {
         this.#accept(writer)
         return result
       }
-      // Delete the record that claims the archive for this timeline. It is harmless if the delete
-      // fails: the record is marked as pending, so it only delays the next attempt.
+      // Another archiver has claimed the archive at the same time. Withdraw our claim by deleting
+      // this timeline's owner record. If the delete fails, the leftover record only delays the next
+      // attempt, because it is still marked as pending.
       if (result === COLLISION) {
         await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
       }
@@ -353,9 +354,10 @@ export class Recorder {
     const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
-      // If the timeline starts a new history, use the timeline's unique name as the id of that
-      // history. The id can't be derived from the parent timeline and the ensemble id, because an
-      // ensemble and its clone could then get the same history id.
+      // Timelines that record the same sequence of transactions share a history id. If this
+      // timeline starts a new sequence, use its unique name as that id. An id that was derived from
+      // the parent timeline and the ensemble id wouldn't be unique, because an ensemble and its
+      // clone could get the same one.
       history: cause === 'other-history' ? name : placement.history,
       began: timeText(tree.timeMs),
       firstZxid: hex(tree.database.lastZxid),
@@ -408,9 +410,9 @@ export class Recorder {
   }
 
   /**
-   * Fetches the leader's tree for a full copy, over a second link so that transactions keep
-   * arriving. Resolves once all transactions up to that tree's zxid have been uploaded. Rejects if
-   * the leader changes or the store fails meanwhile.
+   * Fetches the leader's tree for a full copy. It uses a second connection, so that transactions
+   * keep arriving on the first. Resolves once all transactions up to the tree's zxid have been
+   * uploaded. Rejects if the leader changes or the store fails before then.
    */
   async takeTree(writer: TimelineWriter): Promise<ReceivedTree> {
     const link = this.#link
@@ -423,15 +425,15 @@ export class Recorder {
     }
     const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
     await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
-    // If an Apache leader has no transaction in its epoch yet, the tree that it sends has the zxid
-    // with that epoch and the counter 0. No transaction has that zxid, so use the zxid of the last
-    // real transaction instead.
+    // An Apache leader may have no transaction in its epoch yet. It then labels its tree with a
+    // zxid that consists of that epoch and the counter 0. No transaction has that zxid, so use the
+    // zxid of the last real transaction instead.
     if (writer.reached < database.lastZxid) database.lastZxid = writer.reached
     writer.seal()
     const takenMs = Date.now()
     await until(() => writer.storedZxid >= database.lastZxid)
-    // The full copy must not be dated earlier than the transactions in it. `takenMs` could be
-    // earlier if the archiver's clock is behind the leader's.
+    // The time of the full copy must not be earlier than the time of its last transaction.
+    // `takenMs` alone could be too early, if the archiver's clock is behind the leader's.
     const writtenMs = writer.stored?.transactionMs ?? database.lastWrite().timeMs
     return { database, timeMs: Math.max(takenMs, writtenMs) }
   }

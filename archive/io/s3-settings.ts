@@ -50,7 +50,7 @@ export function configOf(env: Environment): S3ClientConfig {
 
 /**
  * Reads credentials from the files of a mounted Secret. The credentials are marked as already
- * expired, so that each request reads the files again.
+ * expired, so that the SDK calls this function again for each request.
  */
 function keysIn(folder: string) {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
@@ -64,8 +64,8 @@ function keysIn(folder: string) {
 }
 
 /**
- * Reads the proxy variables as curl does: a proxy needs no scheme, and a domain includes its
- * subdomains.
+ * Reads the proxy variables as curl does. A proxy's URL may omit the scheme, and a domain in
+ * NO_PROXY also covers its subdomains.
  */
 function proxiesOf(env: Environment): Record<string, string> | undefined {
   const variable = (name: string): string => (env[name.toLowerCase()] || env[name] || '').trim()

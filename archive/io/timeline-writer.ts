@@ -71,9 +71,9 @@ export class TimelineWriter {
   }
 
   /**
-   * Begins a new timeline, which starts with a full copy of the given tree. `admit` decides whether
-   * the timeline may begin. It returns the timeline's header, or undefined if nothing may be
-   * written.
+   * Begins a new timeline, which starts with a full copy of the given tree. The callback `admit`
+   * decides whether the timeline may begin. It must return the timeline's header if so, and
+   * undefined if nothing may be written.
    */
   static begin(
     place: Place,
@@ -86,8 +86,8 @@ export class TimelineWriter {
     const writer = new TimelineWriter(place, name, { zxid, last: undefined, ensemble })
     let header: HeaderFields | undefined
     let isCopied = false
-    // The write queue runs this function again after a failure. `header` and `isCopied` remember
-    // which of the expensive steps have already succeeded.
+    // If the callback below fails, the write queue runs it again. `header` and `isCopied` remember
+    // which of its expensive steps have already succeeded.
     writer.#write(0, async () => {
       header ??= await admit(writer)
       if (header === undefined) return writer.abandon()
@@ -217,8 +217,8 @@ export class TimelineWriter {
     if (fields === undefined) return
     const { store } = this.#place
     const header = { kind: 'header', timeline: this.name } as const
-    // Read the header only if the listing contains it. Some stores answer 403 instead of 404 for a
-    // missing object, which would look like a failure of the store.
+    // Read the header only if it appears in the list of the store's objects. Some stores answer 403
+    // instead of 404 for a missing object, which would look like a failure of the store.
     const found = listed.has(keyOf(header)) && (await readHeader(store, header).catch(unlessDamage))
     if (!found) await writeHeader(store, header, fields)
     await writeHeader(store, { kind: 'owner', timeline: this.name }, fields)
@@ -251,16 +251,16 @@ export class TimelineWriter {
       this.#advance(mark.zxid, timeMs, this.#stored?.transactionMs)
       const former = this.#mark
       this.#mark = mark
-      // Delete the previous mark. A failure can be ignored here, because the pruner, which deletes
-      // expired objects, will report it.
+      // Delete the previous mark, which the new one replaces. A failure can be ignored here,
+      // because the code that deletes expired objects (`Pruner`) will report it.
       if (former === undefined || keyOf(former) === keyOf(mark)) return
       await store.remove(keyOf(former)).catch(() => undefined)
     })
   }
 
   /**
-   * Records how far the stored timeline now reaches. Its end time, `untilMs`, may move backwards,
-   * because the previous value may have come from a clock that was ahead.
+   * Records the zxid and time up to which the timeline is now stored. The time (`untilMs`) may move
+   * backwards, because its previous value may have come from a clock that was ahead.
    */
   #advance(zxid: Zxid, timeMs: number, transactionMs: number | undefined): void {
     invariant(this.#stored !== undefined, 'a timeline begins with its first copy')

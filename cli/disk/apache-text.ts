@@ -131,7 +131,8 @@ function znodeText(
     `  mZxid = ${paddedHex(mzxid)}`,
     `  mtime = ${dateText(mtime)}`,
     `  pZxid = ${paddedHex(pzxid)}`,
-    // This is the stored cversion, which differs from the one that clients see.
+    // Print the stored cversion, which counts only the creations of children. The cversion that
+    // clients see also counts deletions.
     `  cversion = ${tree.columns.get(id, Field.cversion)}`,
     `  dataVersion = ${version}`,
     `  aclVersion = ${aversion}`,

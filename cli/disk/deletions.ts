@@ -9,8 +9,8 @@ import { changesAt } from './blame.ts'
 export interface Deletion {
   readonly first: Zxid
   /**
-   * The id of the history that contains the transaction `first`. The zxid alone can be ambiguous,
-   * because an ensemble uses the same zxids again after its disks were reverted to an earlier state
+   * The id of the archived history that contains the transaction `first`. The zxid alone can be
+   * ambiguous, because an ensemble reuses zxids after its disks were reverted to an earlier state
    * (see `Target`).
    */
   readonly history: string | undefined
@@ -29,16 +29,21 @@ export interface ConcurrentWrite {
 export interface Deletions {
   /** The most recent deletion that removed the subtree's root znode. */
   readonly ofTop: Deletion | undefined
-  /** The deletions that came shortly before `ofTop`, oldest first. */
+  /**
+   * The deletions that came shortly before the deletion of the subtree's root (`ofTop`), oldest
+   * first.
+   */
   readonly before: readonly Deletion[]
   /**
-   * The latest series of deletions that came after `ofTop`. These deletions removed znodes below
-   * the subtree's root, but not the root itself.
+   * The latest series of deletions since the subtree's root was deleted (`ofTop`). These deletions
+   * removed znodes below the root, but not the root itself.
    */
   readonly since: readonly Deletion[]
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
-  /** The writes that other sessions made in the subtree while the deletion `ofTop` was running. */
+  /**
+   * The writes that other sessions made in the subtree while it was being deleted (during `ofTop`).
+   */
   readonly writes: readonly ConcurrentWrite[]
   /**
    * The gaps in the history after the deletion `ofTop`. Each entry is the zxid of the last
@@ -53,8 +58,8 @@ export interface Deletions {
  */
 const PAUSE_MS = 10_000
 /**
- * Deletions that are this far apart don't belong to the same series. A series is meant to cover a
- * person who deletes one branch after another, and who wouldn't pause that long.
+ * Deletions that follow each other closely form a series, as when a person deletes one branch after
+ * another. A pause of this length ends the series.
  */
 export const SERIES_PAUSE_MS = 600_000
 /**
@@ -78,9 +83,9 @@ export async function findDeletions(
   // old.
   for (const sinceMs of [nowMs - HOUR_MS, nowMs - 24 * HOUR_MS]) {
     const found = await search(sinceMs)
-    // If the transactions that were found have a gap, read the whole history instead. A server's
-    // clock may have been behind, and the search from `sinceMs` would then have skipped that
-    // server's transactions.
+    // If the part of the history that we have read has a gap, search the whole history instead. The
+    // gap may come from a server whose clock was behind. Its transactions would seem older than
+    // `sinceMs`, so this search would have skipped them.
     if (found.gaps.length > 0) break
     // Accept the result only if the deletion began at least `SERIES_PAUSE_MS` after `sinceMs`.
     // Otherwise it could belong to a series of deletions that began before `sinceMs`, and we
@@ -140,9 +145,9 @@ class DeletionFinder implements Deletions {
     deletion.count += paths.length
     if (this.deletedSince.size < SERIES_MAX) for (const each of paths) this.deletedSince.add(each)
     if (!hasTop) return
-    // The subtree's root may have been deleted twice in a short time, because an application
-    // created it again while a user was still deleting. Both deletions then belong to the same
-    // series.
+    // The subtree's root may have been deleted twice in a short time. That happens if an
+    // application recreates the root while a user is still deleting znodes. In that case, list the
+    // first deletion in `before`.
     const earlier = this.gaps.length === 0 && this.ofTop !== undefined ? [this.ofTop] : []
     this.before = [
       ...earlier.filter(({ lastMs }) => deletion.firstMs - lastMs < SERIES_PAUSE_MS),

@@ -14,7 +14,10 @@ export interface ComparedRun {
 
 export interface LogComparison {
   readonly runs: readonly ComparedRun[]
-  /** The first pairs of transactions that have the same zxid but different bytes. */
+  /**
+   * Pairs of transactions that have the same zxid but different bytes. Only the first
+   * `DIFFERENT_MAX` pairs are listed.
+   */
   readonly different: readonly (readonly [LogEntry, LogEntry])[]
   /**
    * Whether the logs have the same transactions where they overlap. One of them may begin earlier

@@ -60,7 +60,8 @@ export class LogCheck {
     }
     const last = this.#isUnsure ? undefined : this.#last
     this.#isUnsure = false
-    // A member may write the same transaction to its log twice. Only the first occurrence counts.
+    // A member may write the same transaction to its log twice. So a zxid that isn't higher than
+    // the last one doesn't count as a jump.
     if (last !== undefined && zxid > last && !follows(last, zxid)) this.#jump(last, zxid, offset)
     this.#first ??= zxid
     if (this.#last === undefined || zxid > this.#last) this.#last = zxid

@@ -79,15 +79,16 @@ export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): st
 }
 
 /**
- * Returns a fingerprint of what would happen if the recovery kept the data of `member`. If the
- * fingerprint changes later, the consequences that were shown to the user are outdated.
+ * Returns a fingerprint of the consequences of a recovery that keeps the data of `member`. `zk
+ * recover` shows these consequences to the user. If the fingerprint changes afterwards, what the
+ * user saw is outdated.
  */
 export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
-    // The fingerprint normally records whether `chosen` has all the changes of `disk`. Leave that
-    // out if both members serve in the same ensemble, because either of them may be ahead at any
-    // moment.
+    // The fingerprint normally records whether `chosen` has all the changes that are on `disk`.
+    // Omit this comparison if both members serve in the same ensemble, because its result could
+    // change with every write.
     const isPeer =
       chosen === undefined ||
       ([chosen, disk].every(isServing) && chosen.report.ensembleId === disk.report.ensembleId)
@@ -177,10 +178,10 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
   const isContained = contains(chosen.report.terms, terms, lastWrite)
-  // `contains` compares the disks' `terms`, which list the range of transactions in each epoch. It
-  // may return undefined, because `terms` don't cover data that was restored from a backup. In that
-  // case, `chosen` has all changes of `disk` if both share a transaction that is at least as new as
-  // the last write on `disk`.
+  // `contains` compares the ranges of transactions that the two disks have in each epoch (`terms`).
+  // These ranges don't cover data that was restored from a backup, so the result may be undefined.
+  // In that case, look at the newest transaction that both disks have. If it is at least as new as
+  // the last write on `disk`, then `chosen` has all changes of `disk`.
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 

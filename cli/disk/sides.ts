@@ -50,8 +50,8 @@ function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
 /** Returns the names of the servers that serve clients in a different ensemble than `own`. */
 function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
   const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
-    // Don't count a zkcluster leader with an unknown id as a second leader. It may be the same
-    // member as `own`, reached at another address.
+    // Don't count a zkcluster leader with an unknown id as a second leader. It may be the member
+    // that `own` describes, reached at another address.
     const isOther = id !== undefined || isApache
     return mode === 'standalone' || (mode === 'leader' && own.state === 'leads' && isOther)
   }
@@ -102,10 +102,10 @@ export function remainderOf(
 }
 
 /**
- * Returns the list of voters to suggest if the member `chosen` isn't a voter. Usually that is
- * `voters` plus `chosen`. But if the ensemble has split, an earlier recovery may have turned
- * `chosen` and all other members on its side of the split into observers. In that case, all of
- * those members are added.
+ * Returns the voters to suggest for a recovery if the chosen member isn't a voter. Usually these
+ * are the current `voters` plus the chosen member. In a split ensemble, however, an earlier
+ * recovery may have turned the chosen member's whole side into observers. In that case, all members
+ * of that side are added.
  */
 export function votersWith(
   chosen: ReportedDisk,
@@ -116,8 +116,8 @@ export function votersWith(
     .filter(({ state }) => state !== 'not reached')
     .filter(({ report }) => report.ensembleId === chosen.report.ensembleId)
     .map(({ member }) => member)
-  // If some members on the same side of the split as `chosen` are already voters, add only
-  // `chosen`. The other observers on that side are then ordinary observers, and keep that role.
+  // If the chosen member's side of the split already has a voter, add only the chosen member. The
+  // other observers on that side are then ordinary observers, and keep that role.
   const added = side.some(id => voters.includes(id)) ? [chosen.member] : side
   return [...voters, ...added].sort((a, b) => a - b)
 }

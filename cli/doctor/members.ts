@@ -38,9 +38,9 @@ export interface Examined {
 const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
 /**
- * A forecast looks ahead at most this many times as long as the growth was measured. An application
- * creates many znodes in its first minutes, and without this limit that growth would be projected
- * over weeks.
+ * Limits how far a forecast looks ahead, as a multiple of the period over which growth was
+ * measured. An application creates many znodes in its first minutes. Without this limit, that
+ * growth would be projected over weeks.
  */
 const REACH = 100
 /**
@@ -63,17 +63,18 @@ const TREE_REMEDY =
 const WATCHES_REMEDY =
   'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
 /**
- * Phrases that identify the kind of memory shortage in a member's own report. When one of them
- * matches, `zk doctor` prints the member's report in place of its own message, because the report
- * names the cause.
+ * A member describes its own memory shortage in a text, and these phrases in that text identify the
+ * kind of shortage. `zk doctor` uses them to choose the remedy. If the text reports a full tree,
+ * `zk doctor` also omits its own message about the tree's size, because the member's text names the
+ * cause.
  */
 const FULL_TREE = 'the tree needs'
 const FULL_WATCHES = 'new watches are refused'
 const MANY_CLIENTS = 'have lowered the limit'
 
 /**
- * Summarises the members' settings. `ownMaxBuffer` is the clients' `jute.maxbuffer`, if the user
- * has set it. It takes precedence over the members' values.
+ * Summarises the members' settings. `ownMaxBuffer` is the `jute.maxbuffer` of the clients, if the
+ * user has given one. It is then used instead of the members' `jute.maxbuffer`.
  */
 export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
   const reported = members.flatMap(({ properties }) =>
@@ -122,8 +123,8 @@ export function checkEnsemble({
       const isLast = isVoter && margin === 0
       const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
-        // Also report a problem, rather than a warning, if the member refuses to serve until an
-        // administrator runs a recovery. That member may hold writes that the others lack.
+        // If the member refuses to serve until an administrator runs a recovery, that is a problem
+        // and not just a warning. The member may hold writes that the others lack.
         level: isLast || !hasQuorum || refusal !== undefined ? 'problem' : 'warning',
         check: 'quorum',
         text,

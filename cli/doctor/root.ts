@@ -71,8 +71,9 @@ function allowsAnyone(acl: Acl, right: number): boolean {
  */
 function mayRecreate(root: Acl, top: Acl): boolean {
   const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)
-  // If the top znode is open to all, its ACL doesn't reveal the application's user. Then accept any
-  // entry in the root's ACL except a digest entry, which is usually an administrator's.
+  // If the application's top-level znode is open to all, its ACL doesn't reveal the application's
+  // user. In that case, assume that any entry in the root's ACL may be the application's. Digest
+  // entries are the exception, because they usually belong to an administrator.
   if (allowsAnyone(top, Perms.create))
     return creators(root).some(({ scheme }) => scheme !== 'digest')
   return creators(top).some(user =>

@@ -28,8 +28,8 @@ const COUNTER_MAX: number = 2 ** 31 - 1
 const NEAR = 0.75
 const QUOTA_NEAR = 0.9
 /**
- * A counter that will overflow within this time is reported even if it hasn't reached the fraction
- * `NEAR` of its range. Counters below the fraction `BEGUN` are never reported.
+ * A counter that will overflow within this time is reported even if it hasn't reached the usual
+ * threshold (`NEAR`). But it must have used at least the fraction `BEGUN` of its range.
  */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
@@ -122,8 +122,8 @@ export class ZnodeChecks {
     const leftMs = isPaced ? (ageMs * (COUNTER_MAX - count)) / count : Number.POSITIVE_INFINITY
     const isOver = count >= COUNTER_MAX
     if (part < NEAR && leftMs > SOON_MS) return
-    // The versions of the built-in znode /zookeeper/config are -1. That means "no version", and
-    // isn't an overflow.
+    // The version counters of the built-in znode /zookeeper/config are -1. That means "no version",
+    // and isn't an overflow.
     if (count === 2 ** 32 - 1 && !isPaced) return
     const pace = isPaced ? ` At its average pace it ends in ${shownTime(leftMs)}.` : ''
     const state = isOver
@@ -163,7 +163,8 @@ export class ZnodeChecks {
   #add(part: number, finding: Finding): void {
     const { check } = finding
     const worst = this.#worst.get(check) ?? new Largest(NAMED_MAX, ([each]) => each)
-    // Rank problems above warnings, so that a warning never pushes a problem off the list.
+    // Only the worst findings of each check are listed. Rank problems above warnings, so that a
+    // warning never takes the place of a problem.
     worst.add([part + (finding.level === 'problem' ? 1 : 0), finding])
     this.#worst.set(check, worst)
     this.#counts.set(check, (this.#counts.get(check) ?? 0) + 1)

@@ -43,8 +43,8 @@ async function surveySnapshot(
   const { readNewest } = await import('./disk/snapshot-command.ts')
   const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
   const { tree } = database
-  // Fail if `top` is missing, or if no znode could be read at all. The second check is needed
-  // because `top` may be a built-in znode such as `/`, which even an empty tree contains.
+  // Fail if no znode could be read, or if `top` is missing. Looking for `top` isn't enough, because
+  // it may be a built-in znode such as `/`, which even an empty tree contains.
   if (znodes === 0 || tree.find(top) < 0)
     throw new CommandError(`${shownName(file)} has no ${shownName(top)}`)
   const list = (path: string) => {

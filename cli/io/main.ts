@@ -57,8 +57,8 @@ async function run(
   if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
   const settings: Settings = await settingsOf(given, process.env)
   const isJson = given.flags.has('json')
-  // Use a getter, so that the standard input is opened only when it is needed. In a shell pipeline,
-  // opening the standard input affects the other programs.
+  // Use a getter, so that `process.stdin` is opened only when it is needed. Merely opening it can
+  // affect other programs in the same shell pipeline.
   const streams = {
     get input() {
       return process.stdin

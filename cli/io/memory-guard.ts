@@ -18,7 +18,7 @@ function machineLimit(): MemoryLimit {
 }
 
 /**
- * Returns a Scope that selects which znodes to load into memory. It also aborts the loading when
+ * Returns a Scope, which selects the znodes to load into memory. The Scope aborts the loading when
  * little memory is left.
  */
 export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {

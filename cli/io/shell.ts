@@ -15,8 +15,8 @@ const SHOWN = 10
 
 /**
  * Runs the shell until the input ends or the user types `quit`. Returns the exit code of the last
- * command. When `zk` (unlike zkCli.sh) reads a script, it returns the exit code of the first
- * command that failed.
+ * command. The exception is a script that is run by `zk` rather than zkCli.sh: the result is then
+ * the exit code of the first command that failed.
  */
 export async function runShell(
   session: Session,

@@ -105,7 +105,8 @@ export class Terminal {
    * Prints the data of a znode. A terminal always gets `text`. A file or pipe gets the raw bytes,
    * without a final newline, in these cases:
    * - The user asked for exact output.
-   * - The value is the only output, and it is binary or goes to an empty file.
+   * - The data is binary, and the command prints nothing else.
+   * - The output is an empty file, and the command prints nothing else.
    *
    * In all other cases, the output ends with a newline.
    */

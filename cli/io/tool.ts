@@ -17,8 +17,8 @@ export interface ToolWorld {
   readonly confirm: (question: string) => Promise<void>
   /**
    * Returns a `Job`, which holds a client and the callbacks for messages and progress. The client
-   * uses the user's session. With `addresses`, it uses a new session instead, which ends with the
-   * command.
+   * normally uses the user's session. If `addresses` is given, the client gets a new session
+   * instead, which ends with the command.
    */
   readonly job: (addresses?: string) => Promise<Job>
 }

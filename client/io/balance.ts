@@ -119,8 +119,8 @@ export async function followConfig(
 
 /**
  * Returns the client addresses of the members in a configuration. A configuration lists no TLS
- * ports. With TLS, a member therefore gets the port of the server in `given` that has the same
- * host, or else the port of the first server in `given`.
+ * ports, so with TLS the ports are taken from the servers in `given`. A member gets the port of the
+ * server with the same host. If there is no such server, it gets the port of the first one.
  */
 export function serversOf(
   config: string,

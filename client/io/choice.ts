@@ -6,8 +6,8 @@ import { atMost } from './ports.ts'
 import { probe, type TlsOptions } from './sockets.ts'
 
 /**
- * After the first server has answered, `ask` waits for the other servers for four times that
- * answer's latency, but at least for this long.
+ * The shortest time that `ask` waits for the remaining servers after the first one has answered.
+ * The wait is four times as long as that first answer took, if that is longer.
  */
 const WAIT_MIN_MS = 250
 

@@ -111,8 +111,8 @@ const REBALANCE_MS = 60_000
 const REQUEST_MAX_BYTES = 0xfffff
 
 /**
- * A counter that goes up with each client of this process, so that the round-robin strategy starts
- * each client at the next server. It starts at a random number in each process.
+ * Counts the clients that this process creates, starting from a random number. The round-robin
+ * strategy uses it so that each new client starts with a different server than the previous one.
  */
 let turn: number = randomInt(2 ** 20)
 

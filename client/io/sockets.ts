@@ -86,8 +86,8 @@ function openSecure(
 }
 
 /**
- * Returns the reason to refuse a server's certificate, if any. This function checks the host name
- * itself, because Node.js does that only for certificates that it trusts.
+ * Returns the reason to refuse a server's certificate, if any. It also checks the host name,
+ * because Node.js skips that check for a certificate that it doesn't trust itself.
  */
 function errorOf(
   socket: TLSSocket,

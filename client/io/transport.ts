@@ -19,7 +19,7 @@ export class SocketTransport implements Transport {
    */
   #current: Server | undefined = undefined
   #wanted: Server | undefined = undefined
-  /** True if no server has accepted the client since the names were last resolved. */
+  /** True if no server has accepted the client since the servers' host names were last resolved. */
   #isRefused = false
   #link: LinkEvents | undefined = undefined
   #socket: Socket | undefined = undefined

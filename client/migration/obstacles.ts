@@ -202,8 +202,8 @@ function idsOf(members: readonly Member[]): string {
 }
 
 function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found {
-  // If reconfig is enabled, the first leader gives the configuration a version. So version 0 means
-  // that reconfig is disabled.
+  // If reconfig is enabled, the ensemble's first leader assigns a nonzero version to the
+  // configuration. So version 0 means that reconfig is disabled.
   const off = servers.filter(({ session }) => membershipIn(session?.config)?.version === 0n)
   const isOff = settings.hasAllKeys === true && settings.keys?.get('reconfigEnabled') !== 'true'
   if (off.length > 0 || isOff) {
@@ -312,9 +312,9 @@ function* ofSecurity(
         : 'Set tls.members.secretName, with a certificate that the old members trust.',
     )
   }
-  // The old members may have a JAAS file without revealing all their settings. Such a file may
-  // configure SASL for clients, between members, or both. We can't tell which, so we assume that
-  // the members use SASL with each other.
+  // We may know that the old members have a JAAS file, but not know all their settings. The file
+  // may configure SASL for clients, SASL between members, or both. We can't tell which, so we
+  // assume that the members use SASL with each other.
   const hasJaas = keys.has('java.security.auth.login.config')
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true

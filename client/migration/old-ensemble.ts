@@ -32,8 +32,9 @@ export interface OldSettings {
   /** Keys of zoo.cfg, and system properties without the prefix `zookeeper.`. */
   readonly keys?: ReadonlyMap<string, string> | undefined
   /**
-   * Whether `keys` has all of the server's settings. It doesn't for a member of an Apache ensemble,
-   * which reveals only those keys of zoo.cfg that it turns into system properties.
+   * Whether `keys` contains all of the server's settings. This is false for a member of an Apache
+   * ensemble. Such a member reveals a key of zoo.cfg only if it has turned that key into a system
+   * property.
    */
   readonly hasAllKeys?: boolean | undefined
 }
@@ -70,8 +71,8 @@ export interface OldEnsemble {
   readonly membership: Membership | undefined
   readonly servers: readonly OldServer[]
   /**
-   * Absent if the settings weren't read, because no old member is the leader, or because the new
-   * members have already replaced the old ones as voters.
+   * Absent if the settings weren't read. That happens when no old member is the leader, or when the
+   * new members have already replaced the old ones as voters.
    */
   readonly settings?: OldSettings
   /** Set if the servers weren't asked because a Secret is unusable. It describes the problem. */

@@ -18,11 +18,13 @@ export interface OldEnsembleSurvey {
   /** The servers that the user has named. */
   readonly named: readonly HostPort[]
   /**
-   * Whether clients use TLS. If so, the port is taken from `named`, because the `server.N` lines of
-   * the configuration list only the plaintext port.
+   * Whether clients use TLS. If so, a member's client port is taken from the addresses that the
+   * user gave (`named`). The `server.N` lines of the configuration list only the plaintext port.
    */
   readonly hasTls: boolean
-  /** The configuration, if it is already known. Otherwise it is read from the named servers. */
+  /**
+   * The configuration, if it is already known. Otherwise it is read from the servers in `named`.
+   */
   readonly known?: Membership | undefined
   readonly isOld?: (member: Member) => boolean
   /** The AdminServer's port. If it is undefined, the settings are not read. */

@@ -93,11 +93,12 @@ export class DoubleBarrier {
       const isComplete = children.filter(isParticipant).length >= this.#count
       if (isComplete)
         await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
-      // Also continue if the `ready` znode exists, even if too few participants are listed. Some
-      // may have finished and removed their znodes already, and they are now waiting for this
-      // participant to finish too.
+      // If the `ready` znode exists, continue even though too few participants are listed. The
+      // missing ones may already have finished and removed their znodes. They are then waiting for
+      // this participant to finish too.
       const isReady = isComplete || children.includes(READY)
-      // This participant's znode is missing if its session has expired, and is then created again.
+      // Also stop waiting if this participant's znode is missing, which happens when its session
+      // has expired. The loop below then creates the znode again.
       return isReady || !children.includes(this.#own)
     }
     try {
@@ -122,8 +123,8 @@ export class DoubleBarrier {
       for (let names = await present(); names.length > 0; names = await present()) {
         const [first = ''] = names
         const last = names.at(-1) ?? ''
-        // The participant whose name sorts first leaves last, and the others wait for its znode to
-        // disappear.
+        // The participant whose name sorts first removes its znode last. All other participants
+        // remove theirs at once, and then wait for the first one's znode to disappear.
         const isWaiting = first === this.#own && last !== first
         if (!isWaiting) await orAbort(removeOwn(this.#zk, own), signal)
         if (last === this.#own) continue

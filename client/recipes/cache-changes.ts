@@ -64,7 +64,7 @@ export class CacheChanges implements AsyncIterableIterator<CacheChange> {
       }
       if (this.#end !== undefined) {
         const { error } = this.#end
-        // The error is thrown only once.
+        // Clear the error, so that later calls don't throw it again.
         this.#end = { error: undefined }
         if (error !== undefined) throw error
         return DONE

@@ -20,9 +20,9 @@ import { AbortController, signalOf, type Waiting } from './steps.ts'
 const READS_MAX = 256
 
 /**
- * A caller that is waiting until certain znodes have been read again. Each read gets a sequence
- * number. `open` maps each path that the caller still waits for to a minimum sequence number. An
- * earlier read of that path doesn't count, because it may miss a change.
+ * Represents a caller that is waiting until certain znodes have been read again. Reads are numbered
+ * in order. `open` maps each of those znodes to the number of the earliest read that is good
+ * enough. An earlier read may have missed a change.
  */
 interface Round {
   readonly open: Map<string, number>
@@ -256,8 +256,8 @@ export class Cache {
 
   /** Removes a znode that no longer exists. */
   #drop(path: string): void {
-    // If a read is in flight, schedule another one. Otherwise its older result could bring the
-    // znode back.
+    // If a read of this znode is in flight, don't remove the znode yet, but schedule another read.
+    // Otherwise the outdated result of the first read could put the znode back into the cache.
     if (this.#reading.has(path)) {
       this.#todo.set(path, this.#todo.get(path) === true)
       return

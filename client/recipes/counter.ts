@@ -104,10 +104,10 @@ export class Counter {
   }
 
   /**
-   * Adds a persistent child to the counter's znode, so that servers never delete that znode. A
-   * counter znode without data may be a container znode, which another recipe created as a parent.
-   * Servers delete a container when its last child is gone. The stat doesn't reveal whether a znode
-   * is a container.
+   * Adds a persistent child to the counter's znode, so that servers never delete that znode. If the
+   * counter's znode has no data, another recipe may have created it as a parent. It may then be a
+   * container, which servers delete when its last child is gone. We can't check that, because the
+   * stat doesn't reveal whether a znode is a container.
    */
   async #keep(signal: Signal | undefined): Promise<void> {
     const path = childOf(this.#path, KEEP_NAME)

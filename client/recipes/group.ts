@@ -84,7 +84,7 @@ export class Group {
 
 /** This client's membership in a group. Close it to leave the group. */
 export class Membership extends Ephemeral {
-  /** Resolves when the member is in the group for the first time. */
+  /** Resolves when this client has joined the group for the first time. */
   readonly joined: Promise<void> = this.created
 
   constructor(zk: ZkClient, group: string, id: string, data: Data, options: RecipeOptions) {

@@ -100,8 +100,9 @@ export class Hold {
   }
 
   /**
-   * Whether this client is certain that it still owns the hold. The value is correct even right
-   * after a pause of the process. `signal` may be late in that case, because it waits for a timer.
+   * Whether this client is certain that it still holds the lock, lease or leadership. The value is
+   * correct even right after a pause of the process. `signal` depends on a timer, so it may abort a
+   * little late after such a pause.
    */
   get isCertain(): boolean {
     if (this.#zk.isInDoubt) this.#lose(IN_DOUBT)
@@ -136,7 +137,8 @@ export class Hold {
   /**
    * Watches the hold's znode, because an administrator may delete it. If the server refuses to set
    * the watch, this method polls the znode instead. It must not wait until the server accepts a
-   * watch, because the znode would block all clients that want the lock for that whole time.
+   * watch. This client already has the lock at that point, so all other clients that want the lock
+   * would have to wait too.
    */
   async #watch(refusals: number = 0): Promise<void> {
     const zk = this.#zk

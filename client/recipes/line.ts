@@ -13,8 +13,9 @@ import { Hold } from './hold.ts'
 import { childrenOf, createOwn, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
 
 /**
- * Describes the znodes of a waiting line. A znode's name ends with a prefix, such as `name` or one
- * of `rivals`, and then a sequence number.
+ * Describes the znodes of a waiting line. Each znode's name ends with a sequence number. The text
+ * directly before that number is called the prefix, and says what kind of client the znode stands
+ * for.
  */
 export interface LineRules {
   /** The prefix of this client's znode. */
@@ -106,9 +107,9 @@ export class Line {
     }
     let refusals = 0
     /**
-     * Handles a watch that the server has refused: it pauses, and then makes the loop check the
-     * line again. Without this polling, the client wouldn't notice when it reaches the front, and
-     * would block the clients behind it.
+     * Handles the error of a server that refuses to set a watch. It pauses, and then returns true
+     * so that the loop below reads the line again. Without this polling, the client wouldn't notice
+     * when it reaches the front, and would block the clients behind it.
      */
     const poll = async (error: unknown): Promise<boolean> => {
       if (!isWatchRefusal(error)) throw error

@@ -90,9 +90,9 @@ export async function untilClient(
 
 /**
  * Waits until a watch at `path` fires or the session ends. The callback `arm` must send the request
- * that sets the watch. There is no wait if `arm` returns true. There is also none if `arm` fails
- * with `noNode`, because no watch was set in that case. The watch is always removed at the end. The
- * caller must then check again whether what it is waiting for has happened.
+ * that sets the watch. It can return true to skip the wait. The wait is also skipped if `arm` fails
+ * with `noNode`, because no watch was set in that case. The watch is always removed at the end.
+ * Afterwards, the caller must check its condition again, because it may still not hold.
  */
 export async function untilEvent(
   zk: ZkClient,

@@ -21,8 +21,9 @@ import {
 import { contentOf, inContainer, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
 
 /**
- * The two values of a witness znode. They have the same length, because servers that are full would
- * refuse a write that makes the value longer.
+ * The two values of a witness znode. A write sets it to `DONE`, and cancelling a lost write sets it
+ * to `VOID`. Both have the same length, because servers that are out of memory or quota would
+ * refuse to make the value longer.
  */
 const DONE = 'done'
 const VOID = 'void'
@@ -36,9 +37,9 @@ interface Own {
 
 /**
  * Executes the operation. Returns false if it wasn't applied and can be tried again. If the
- * operation fails, rejects with its error. The error's `mayHaveHappened` is true only if the
- * outcome can't be determined. That happens if the session has ended, or if a delete was sent
- * without a witness znode.
+ * operation fails, rejects with its error. The error's `mayHaveHappened` is true only if it is
+ * impossible to find out whether the operation was applied. That is the case if the session has
+ * ended, or if the operation was a delete that had to be sent without a witness znode.
  */
 export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
 
@@ -170,8 +171,9 @@ export class WriteWitness {
       const content = await contentOf(zk, own.path)
       if (content !== undefined) return content.text !== VOID
     } catch (error) {
-      // After a ZkError, the outcome is still unknown. So ignore that error and throw the write's
-      // original error, `doubt`, which tells the caller that the write may have been applied.
+      // A ZkError means that we couldn't find out whether the write was applied. In that case,
+      // throw the write's original error (`doubt`) instead, which tells the caller that the write
+      // may have been applied.
       if (!(error instanceof ZkError)) throw error
     }
     throw doubt

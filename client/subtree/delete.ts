@@ -76,10 +76,10 @@ async function readFamily(
 }
 
 /**
- * Returns a function that decides whether to test the delete permission under a parent znode, given
- * the parent's ACL. The permission is tested on the server, with one child for each distinct ACL.
- * The client can't evaluate an ACL itself, because only the server knows the super users, `skipACL`
- * and the rules of each scheme.
+ * Returns a function that takes a parent znode's ACL and says whether that ACL still needs to be
+ * tested. The test asks the server whether one child of that parent may be deleted, and is needed
+ * once for each distinct ACL. The client can't evaluate an ACL itself, because only the server
+ * knows the super users, `skipACL` and the rules of each scheme.
  */
 function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
   const tried = new Set<string>()

@@ -50,7 +50,7 @@ export async function readSubtree(
 /** Returns all paths, with parents before their children. */
 export function pathsOf(top: Branch): readonly string[] {
   const branches = [top]
-  // The list grows during the loop.
+  // The loop also visits the branches that it appends, so it walks the whole tree level by level.
   for (const branch of branches) for (const child of branch.children) branches.push(child)
   return branches.map(({ path }) => path)
 }

@@ -25,7 +25,10 @@ export async function mapMany<T, R>(
   return results
 }
 
-/** Splits znodes into groups whose values can be read at once in little memory. Keeps the order. */
+/**
+ * Splits the paths into batches, keeping their order. Each batch is small enough that reading the
+ * data of all its znodes at once takes little memory.
+ */
 export async function* valueBatches(
   zk: ZkClient,
   paths: readonly string[],

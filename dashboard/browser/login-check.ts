@@ -14,10 +14,10 @@ const CHILDREN_MAX = 100
 const AT_ONCE = 50
 
 /**
- * Checks a password by comparing the ACLs that two sessions can read: `member` is logged in, and
- * `anonymous` is not. It looks at the path `selected` first, and then searches the tree from the
- * root. Returns undefined if `member` can see more, which proves that the password is right.
- * Otherwise returns a message that says why the password may be wrong.
+ * Checks a password by comparing the ACLs that two sessions can read. The session `member` is
+ * logged in, and `anonymous` is not. The search starts at the path `selected`, and then covers the
+ * tree from the root. Returns undefined if the logged-in session can see more, which proves that
+ * the password is right. Otherwise returns a message that says why the password may be wrong.
  */
 export async function doubtAbout(
   user: string,
@@ -37,9 +37,9 @@ export async function doubtAbout(
       return
     }
     if (JSON.stringify(own) !== JSON.stringify(open)) isProven = true
-    // The server shows the hash in a digest ACL only to clients with the admin permission. Other
-    // clients see `user:x`. So if an entry gives this user that permission and we still see
-    // `user:x`, the password must be wrong.
+    // A digest entry in an ACL normally reads `user:hash`. The server replaces the hash with `x`
+    // for clients that lack the admin permission. So if an entry gives this user the admin
+    // permission and we still see `user:x`, the password must be wrong.
     if (own.some(({ id, perms }) => id === `${user}:x` && perms & Perms.admin)) wrong ??= path
     const { children = [] } = (await member.getChildren(path).catch(() => undefined)) ?? {}
     for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childOf(path, name))

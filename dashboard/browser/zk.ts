@@ -128,9 +128,9 @@ export class PageSession {
   /**
    * Opens a new session as this user. If the login is refused, the current session stays in use.
    *
-   * If the path `selected` is given, the password of a digest login is checked too, starting at
-   * that path. The new session must be able to see more than an anonymous one. Otherwise this
-   * method rejects with DoubtError.
+   * Servers accept a digest login with any password. So if the path `selected` is given, this
+   * method tests such a login by reading znodes, starting at that path. It rejects with DoubtError
+   * unless the new session can see more than an anonymous session.
    */
   async logIn(login: Login, selected: string | undefined): Promise<void> {
     const client = openSession(this.#url, login)

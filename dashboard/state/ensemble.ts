@@ -120,9 +120,10 @@ export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   if (link !== 'live' || members.length === 0) return undefined
   const { voters, needed } = quorumOf(members)
   const hasLeader = leaderOf(members) !== undefined
-  // While there is a leader, don't count voters that appear to be down, because they may just be
-  // behind a firewall. If too many of them had really failed, the leader would have stepped down.
-  // Do count hung voters, because a leader doesn't notice a hung voter until syncLimit has passed.
+  // While there is a leader, a voter that appears to be down doesn't count as absent, because it
+  // may just be behind a firewall. If too many voters had really failed, the leader would have
+  // stepped down. A hung voter does count as absent, because the leader doesn't notice it until
+  // syncLimit has passed.
   const absent = members.filter(({ isVoter, role, isHung }) => {
     return isVoter && (hasLeader ? isHung === true : role === 'down' || role === 'unknown')
   })
@@ -167,7 +168,7 @@ function electing(members: readonly Member[]): Advice | undefined {
   )
 }
 
-/** What members report about their disks and their memory. */
+/** Returns the disk and memory problems that the members report. */
 export function memberProblems(
   members: readonly Member[],
 ): readonly { readonly title: string; readonly reason: string }[] {

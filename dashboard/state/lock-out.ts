@@ -14,9 +14,9 @@ export function lockOutQuestion(
 ): string | undefined {
   const isOwn = (entry: AclEntry): boolean => matches(entry, identities)
   // A digest entry holds a user name and a password hash, but servers don't tell us the hash of the
-  // logged-in user. So an entry with this user's name may be for another password. We can identify
-  // the user's entry in one case only: if it is the only entry in the current ACL that could give
-  // the user the admin permission.
+  // logged-in user. So an entry with this user's name may be for another password. We trust a
+  // digest entry only if it is the sole entry in the current ACL that could give the user the admin
+  // permission. A user who can change the ACL at all must then match that entry.
   const admins = before.filter(entry => isOwn(entry) && entry.perms & Perms.admin)
   const isProven = ({ scheme, id }: AclEntry): boolean =>
     scheme !== 'digest' || (admins.length === 1 && admins[0]?.id === id)

@@ -8,7 +8,8 @@ export interface Route {
   /** Path of the selected znode. */
   readonly path: string
   /**
-   * The member that stopped responding, if that made the dashboard switch to the current member.
+   * If the dashboard switched to the current member because another member stopped responding, this
+   * is the id of that other member.
    */
   readonly movedFrom: number | undefined
 }

@@ -76,9 +76,9 @@ function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
 }
 
 /**
- * Returns the index of a path's row, or -1. Comparing the names first is faster, because it avoids
- * using `row.path` for most rows. JavaScript engines build such a concatenated string only when it
- * is used.
+ * Returns the index of the row for `path`, or -1. For speed, it compares `row.name` first, and so
+ * rarely reads `row.path`. That path is a concatenated string, which JavaScript engines assemble
+ * only when it is first read.
  */
 export function lineOf(rows: readonly Row[], path: string): number {
   const wanted = nameOf(path) || '/'

@@ -12,7 +12,10 @@ import { shownFigure } from '../state/load.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
 const NOTES_MAX = 200
-/** How long the file's URL stays valid, because the browser reads it after the click. */
+/**
+ * How long the blob URL of the exported file stays valid. It can't be revoked at once, because the
+ * browser reads the file only after the download link has been clicked.
+ */
 const KEEP_MS = 60_000
 
 interface ExportProps {

@@ -6,17 +6,18 @@ import { Dialog } from './dialog.tsx'
 export interface LoginProps {
   readonly session: PageSession
   /**
-   * The selected znode, which the user probably wants to access after logging in. To check a digest
-   * password, the dashboard tests whether the login gives more access than an anonymous session
-   * has. That test starts at this znode.
+   * The path of the selected znode, which the user probably wants to access after logging in. The
+   * dashboard checks a digest password by testing whether the login gives more access than an
+   * anonymous session has. That test starts at this znode.
    */
   readonly path: string
   readonly onClose: () => void
 }
 
 /**
- * The login dialog. A server accepts any digest login, even with a wrong password, but it accepts a
- * SASL login only from a known user.
+ * The login dialog. A server accepts any digest login, even with a wrong password, so the dashboard
+ * has to check a digest password itself. A SASL login needs no such check, because the server
+ * verifies it.
  */
 export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element {
   const [user, setUser] = useState('')

@@ -24,7 +24,8 @@ export function ZnodeHistory({ past }: { readonly past: readonly Past[] }): JSX.
             <button
               type="button"
               aria-pressed={each === shown}
-              // By default, the newest change is selected.
+              // Choosing the newest change clears the selection. Without a selection, the view
+              // always shows the newest change.
               onClick={() => setChosen(each === past[0] ? undefined : each)}
             >
               {each.version === null ? 'deleted' : `version ${each.version}`}{' '}

@@ -31,8 +31,9 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
 
   useEffect(() => {
     setCursor(selected)
-    // Open the ancestors of the selected znode. If the root is selected, users want to see its
-    // children. Revealing a made-up child, `/x`, opens the root.
+    // Open the ancestors of the selected znode. If the root is selected, open the root itself,
+    // because users want to see its children. `reveal` opens only ancestors, so pass it a made-up
+    // child of the root, `/x`.
     void tree.reveal(selected === '/' ? '/x' : selected)
   }, [tree, selected])
   useEffect(() => {

@@ -130,7 +130,10 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   )
 }
 
-/** Explains why the tree may be outdated. */
+/**
+ * Returns a notice that says why the displayed znodes may be outdated or missing. Returns undefined
+ * while the session is connected.
+ */
 function gapOf(state: SessionState, hasRows: boolean): string | undefined {
   if (state === 'connected') return undefined
   if (state === 'read-only') return 'This member is read-only. Its znodes may be outdated.'

@@ -51,10 +51,10 @@ function byBytes(before: number, bytes: Uint8Array, start: number, end: number):
 }
 
 /**
- * Computes the checksum four 32-bit words at a time. `even` holds two 16-bit sums, one for byte 0
- * and one for byte 2 of the words. `odd` does the same for bytes 1 and 3. Multiplying such a pair
- * by `(x << 16) | y` gives a weighted sum in the upper half of the product: x times the lower sum
- * plus y times the upper sum.
+ * Computes the checksum four 32-bit words at a time. Two 16-bit sums are packed into each variable:
+ * `even` sums up bytes 0 and 2 of the words, and `odd` sums up bytes 1 and 3. One multiplication
+ * weights both sums and adds them: after multiplying by `(x << 16) | y`, the upper 16 bits hold `x
+ * * lowerSum + y * upperSum`.
  */
 function byWords(before: number, view: DataView, start: number, end: number): number {
   let a = before & 0xffff
@@ -73,9 +73,10 @@ function byWords(before: number, view: DataView, start: number, end: number): nu
       const odd2 = odd1 + ((word2 >> 8) & LANES)
       const odd3 = odd2 + ((word3 >> 8) & LANES)
       const odd = odd3 + ((word4 >> 8) & LANES)
-      // Adler-32 adds the running sum `a` to `b` after every byte. So by the end of a word, its
-      // first byte has been added to `b` 4 times, its second byte 3 times, and so on (`own`). Each
-      // later word adds every one of those bytes 4 more times (`later`).
+      // Adler-32 adds each byte to `a`, and then adds `a` to `b`. So a byte is added to `b` again
+      // with every byte that follows it. `own` covers the additions within the byte's own word: 4
+      // for the first byte, 3 for the second, and so on. `later` covers the 4 additions for each
+      // later word of this step.
       const own = Math.imul(even, 0x40002) + Math.imul(odd, 0x30001)
       const later = Math.imul(even1 + even2 + even3 + odd1 + odd2 + odd3, 0x40004)
       b = (b + Math.imul(a, STEP_BYTES) + ((own + later) >>> 16)) | 0

@@ -11,7 +11,8 @@ export interface MemberClients {
 }
 
 /**
- * The arguments of `shed_connections`. Apache and releases before 0.3.0 read only the percentage.
+ * The arguments of the AdminServer command `shed_connections`. Apache and zkcluster releases before
+ * 0.3.0 read only the percentage.
  */
 export interface ShedRequest {
   readonly percentage: number
@@ -57,8 +58,8 @@ export interface RebalanceProgress {
   /** The members that should gain clients. */
   readonly receivers?: readonly number[]
   /**
-   * How many more clients the `receivers` needed to reach the mean when the planner last checked
-   * its progress. At the next check, a smaller number shows that clients have moved.
+   * The number of clients that the `receivers` lacked at the last progress check, compared with the
+   * mean. If they lack fewer at the next check, clients have moved to them.
    */
   readonly checkedSurplus: number
   readonly shedSinceCheck: number
@@ -85,7 +86,10 @@ export type RebalanceDecision =
   | { readonly outcome: Outcome }
   | { readonly sheds: readonly Shed[]; readonly progress: RebalanceProgress }
 
-/** The pause before the next count. Apache's Java client waits up to 2 s before it reconnects. */
+/**
+ * The pause after a round, before the clients are counted again. It leaves them time to reconnect:
+ * Apache's Java client waits up to 2 s before it does so.
+ */
 export const ROUND_PAUSE_MS = 3000
 
 /**
@@ -99,8 +103,8 @@ const TOLERATED = 1.2
  */
 const AIMED = 1.12
 /**
- * The counterparts of TOLERATED and AIMED for a member with too few clients. TOLERATED_LOW is the
- * lowest acceptable multiple of the mean. AIMED_LOW is the multiple that a round tries to reach.
+ * A member has too few clients if it has fewer than TOLERATED_LOW times the mean number of
+ * connections. A round then tries to bring it up to AIMED_LOW times the mean.
  */
 const TOLERATED_LOW = 0.75
 const AIMED_LOW = 0.8
@@ -169,16 +173,16 @@ export function planRound(
   const lack = (group: readonly MemberClients[]): number =>
     Math.max(0, Math.round(group.length * mean - sumOf(group)))
   const watched = members.filter(({ id }) => receivers.includes(id))
-  // Estimate how many of the disconnected clients have reconnected to the `watched` members. Each
-  // client is assumed to choose one of the members at random.
+  // Estimate how many of the disconnected clients have reconnected to the members that should gain
+  // clients (`watched`). Assume that each client chooses a member at random.
   const expected = (shedSinceCheck * watched.length) / members.length
   const isCheckDue = expected >= CHECK_ARRIVALS
   const needed = Math.floor(Math.min(expected / 5, Math.max(1, checkedSurplus / 5)))
   if (isCheckDue && checkedSurplus - lack(watched) < needed) return { outcome: 'NoEffect' }
   const bound = members.some(each => each.connections < floor) ? floor : mean
   const emptier = members.filter(each => each.connections < bound)
-  // Limit the first round to a trial, which closes just enough connections to show whether clients
-  // can move at all.
+  // Use the first round as a trial. Close only as many connections as are needed to find out
+  // whether clients move to other members at all.
   const trial = Math.max((CHECK_ARRIVALS * members.length) / emptier.length, total * TURNOVER)
   const wanted = [...closes.values()].reduce((sum, count) => sum + count)
   const scale = rounds === 0 ? Math.min(1, trial / wanted) : 1
@@ -203,9 +207,9 @@ function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClie
   const { mean, limit, floor } = spreadOf(members)
   const least = Math.min(...members.map(each => each.connections))
   const donors = members.filter(each => each.connections > mean)
-  // The overloaded members close connections anyway, and some of those clients will move to the
-  // emptiest member. So `toFill` counts only the additional connections that must be closed to give
-  // the emptiest member enough clients.
+  // `toFill` is the number of extra connections to close so that the emptiest member gets enough
+  // clients. The overloaded members close `excess` connections anyway, and some of those clients
+  // will move to the emptiest member. So `excess` is subtracted.
   const fullest = donors.filter(each => each.connections > limit)
   const excess = sumOf(fullest) - fullest.length * Math.ceil(mean * AIMED)
   const toFill = least < floor ? (mean * AIMED_LOW - least) * members.length - excess : 0

@@ -44,8 +44,8 @@ export class Ring<T> {
   }
 
   #grow(): void {
-    // The first slots are allocated with the first value, because most connections are idle and
-    // never need any.
+    // A ring allocates no slots until its first value is added. Most rings belong to idle
+    // connections, and stay empty.
     const grown = emptySlots<T>(Math.max(FIRST_SLOTS, this.#slots.length * 2))
     for (let i = 0; i < this.#length; i++) grown[i] = this.at(i)
     this.#slots = grown

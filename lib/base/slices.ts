@@ -41,9 +41,10 @@ export class Slices {
   }
 
   /**
-   * Calls `step` repeatedly until it returns false. The calls happen at once as long as the current
-   * round of work is within its limits. The remaining calls wait for later rounds. `step` should
-   * call `take` to get the next slice of its text, and must catch its own errors.
+   * Calls `step` repeatedly until it returns false. The calls are synchronous until the current
+   * round of work reaches `ROUND_MS` or `ROUND_LENGTH`. The remaining calls are made in later
+   * rounds, after a pause. `step` should call `take` to get the next slice of its text, and must
+   * catch its own errors.
    */
   run(step: () => boolean): void {
     this.#waiting.push(step)
@@ -57,7 +58,8 @@ export class Slices {
   take(pieces: Iterator<string>): Slice {
     let text = ''
     for (let i = 0; this.#length < ROUND_LENGTH; i++) {
-      // Read the clock only now and then, because that takes as long as producing a short piece.
+      // Check the time only now and then, because reading the clock takes as long as producing a
+      // short piece of text.
       if (i % PIECES_PER_CLOCK_READ === 0 && this.#isRoundOver) break
       const { done, value } = pieces.next()
       if (done === true) return { text, isLast: true }

@@ -7,8 +7,8 @@
  */
 
 /**
- * The DER tags on the path from the first token (RFC 4121, 4.1) to `ticket.enc-part.kvno` (RFC
- * 4120, 5.5.1).
+ * The tags of the nested DER elements that lead to the ticket's key version. The path starts at the
+ * client's first token (RFC 4121, 4.1), and ends at `ticket.enc-part.kvno` (RFC 4120, 5.5.1).
  */
 const PATH: readonly number[] = [0x60, 0x6e, 0x30, 0xa3, 0x61, 0x30, 0xa3, 0x30, 0xa1, 0x02]
 

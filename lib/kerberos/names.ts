@@ -57,8 +57,8 @@ function ruleOf(parts: Readonly<Record<string, string | undefined>>): Rule {
   const { count, format = '', filter = '[^]*', from, to = '', all = '' } = parts
   const whole = new RegExp(`^(?:${patternOf(filter, '').source})$`)
   const replaced = from === undefined ? undefined : patternOf(from, all)
-  // Translate the replacement. Java writes the whole match as $0, and escapes literal characters
-  // with a backslash.
+  // Convert the rule's replacement string from Java's syntax to JavaScript's. Java writes the whole
+  // match as $0, and escapes literal characters with a backslash.
   const replacement = to.replaceAll(/\\(.)|\$0/g, (_, literal?: string) => {
     return literal === undefined ? '$&' : literal.replace('$', '$$$$')
   })
@@ -75,7 +75,10 @@ function ruleOf(parts: Readonly<Record<string, string | undefined>>): Rule {
   }
 }
 
-/** Parts of Java's patterns that JavaScript would silently read as plain letters. */
+/**
+ * Matches syntax that only Java's regular expressions have. JavaScript would silently read it as
+ * ordinary characters.
+ */
 const JAVA_ONLY = /(?<!\\)(?:\\\\)*(\\[pPQAZzGhHRVXae])|\[[^\]]*(&&)/
 
 function patternOf(text: string, flags: string): RegExp {

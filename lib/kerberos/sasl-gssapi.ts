@@ -29,8 +29,8 @@ const EMPTY: Uint8Array = new Uint8Array(0)
 type Step = (token: Uint8Array) => SaslAnswer
 
 /**
- * Runs the client's or the server's steps of the exchange, and closes the security context after
- * the last step.
+ * The base class for the client's and the server's side of the SASL exchange. It runs the steps in
+ * order, and closes the security context after the last one.
  */
 abstract class GssapiSide implements SaslSide {
   protected readonly context: SecurityContext

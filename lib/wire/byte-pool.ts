@@ -4,7 +4,7 @@
  */
 
 const CHUNK_BYTES = 64 * 1024
-/** A longer value gets its own array. */
+/** A value that is longer than this gets its own array, instead of a part of the shared one. */
 const POOLED_MAX_BYTES = 4096
 /** Up to this length a loop is faster than `set`. */
 const LOOP_MAX_BYTES = 48

@@ -37,7 +37,10 @@ export class RequestFrames {
   /** The start of the last message. */
   #mark = 0
 
-  /** Adds a ConnectRequest, with which every connection begins. `write` adds bytes at its end. */
+  /**
+   * Adds a ConnectRequest, with which every connection begins. The optional callback `write` can
+   * append extra bytes to the request.
+   */
   connect(fields: Partial<ConnectRequest> = {}, write?: FieldWriter): this {
     this.#mark = this.#writer.beginFrame()
     connectRequest.write(this.#writer, { ...NEW_SESSION, ...fields })

@@ -274,8 +274,8 @@ function parseWeight(key: string, value: string): number {
 }
 
 /**
- * Parses a version, which is hexadecimal without 0x, as in file names and in the last line. Throws
- * ConfigStringError.
+ * Parses the version of a configuration. It is hexadecimal without 0x, both in the `version=` line
+ * and in the names of dynamic configuration files. Throws ConfigStringError.
  */
 export function parseVersion(value: string): bigint {
   const text = value.trim()

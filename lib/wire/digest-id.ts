@@ -21,7 +21,8 @@ export function beforeColon(text: string): string {
 }
 
 /**
- * Whether the text has exactly two parts, split at ':' like Java: trailing empty parts are dropped.
+ * Checks whether `id` consists of exactly two parts, separated by ':'. As with Java's
+ * `String.split`, empty parts at the end don't count.
  */
 export function isDigestId(id: string): boolean {
   const parts = id.split(':')

@@ -1,7 +1,8 @@
 /**
  * SASL's DIGEST-MD5 (RFC 2831) in the only form that ZooKeeper uses: both sides prove that they
  * know the password of a user, and nothing is encrypted afterwards (client.md "SASL"). Tokens are
- * handled as binary text, one character a byte, so the hash covers exactly the bytes sent.
+ * handled as strings with one character per byte, so that the hash covers exactly the bytes that
+ * were sent.
  */
 import type { Hash, Random } from '../base/ports.ts'
 import { encodeBase64 } from './base64.ts'

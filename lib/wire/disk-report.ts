@@ -4,8 +4,9 @@ import { JuteError, Reader } from './reader.ts'
 import { Writer } from './writer.ts'
 
 /**
- * Describes the transactions that a history has in one epoch. Two unrelated ensembles may use the
- * same epoch number. To tell them apart, a term also identifies the epoch's first transaction.
+ * Describes the transactions that a member has from one epoch. Two unrelated ensembles may use the
+ * same epoch number. To tell such epochs apart, a `Term` also has the time and checksum of the
+ * epoch's first transaction.
  */
 export interface Term {
   /**
@@ -38,8 +39,8 @@ export interface Recovery {
   /** The ensemble ids of the histories that the recovery replaces. */
   readonly replaced: readonly bigint[]
   /**
-   * The ids of the voters and of the observers after the recovery. These roles override those in
-   * zoo.cfg. Both lists are empty if reconfig is enabled.
+   * The ids of the voters and of the observers after the recovery. These lists override the roles
+   * that zoo.cfg assigns. Both lists are empty if reconfig is enabled.
    */
   readonly voters: readonly PeerId[]
   readonly observers: readonly PeerId[]
@@ -49,18 +50,19 @@ export interface Recovery {
 
 export interface RecoveryScope {
   /**
-   * The newest zxid on all the disks that a member knew of when `zk recover` ran on it. It is -1
-   * unless that member was cut off from the others at the time.
+   * Usually -1. It is set only if the chosen member was cut off from the other members when `zk
+   * recover` ran. In that case, it is the newest zxid on any disk that the chosen member knew of.
    */
   readonly cutOffAt: Zxid
   /**
-   * After the recovery, the leader closes the sessions that existed before it. This is the number
-   * of transactions for that, or 0 if those sessions stay open.
+   * The number of transactions with which the leader closes the sessions from before the recovery.
+   * It is 0 if those sessions stay open.
    */
   readonly closings: number
   /**
-   * The first `heard` ids in `replaced` come from disks that the recovered member knew of when `zk
-   * recover` ran. The remaining ids were carried over from earlier recoveries.
+   * The number of ids at the start of `Recovery.replaced` that come from disks which the chosen
+   * member knew of when `zk recover` ran. The remaining ids were carried over from earlier
+   * recoveries.
    */
   readonly heard?: number
 }
@@ -114,8 +116,8 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   })
   writer.boolean(recovery !== undefined)
   if (recovery !== undefined) writeRecovery(writer, recovery)
-  // The header checksums follow the optional fields of the recovery. If some of those fields are
-  // absent, leave the checksums out, or a reader would mistake them for the absent fields.
+  // The last fields that `writeRecovery` writes are optional. If any of them was omitted, omit the
+  // header checksums too. Otherwise a reader would mistake the checksums for the omitted fields.
   const mayExtend = recovery === undefined || recovery.scope?.heard !== undefined
   const checksums = report.terms.map(({ headerChecksum = 0 }) => headerChecksum)
   if (mayExtend && checksums.some(each => each !== 0)) {

@@ -41,7 +41,8 @@ export class FrameCutter {
   }
 
   /**
-   * Number of buffered bytes: an incomplete frame, or everything since the handler returned false.
+   * The number of buffered bytes. They are the start of an incomplete frame. While delivery is
+   * paused, they also include any complete frames that haven't been delivered.
    */
   get waitingBytes(): number {
     return this.#keptLength

@@ -77,8 +77,8 @@ export function hex(value: bigint): string {
 
 /**
  * The largest jump in the epoch that `isPlausibleEpoch` accepts. The jump is measured from the last
- * known epoch, or from CLOCK_EPOCH_MAX if that is higher. Failed elections raise the epoch too, but
- * there are never this many of them in a row.
+ * known epoch, or from CLOCK_EPOCH_MAX if that is higher. A real jump can come from a series of
+ * failed elections, each of which raises the epoch. But no such series is this long.
  */
 const EPOCH_LEAP_MAX: number = 1 << 20
 
@@ -89,8 +89,9 @@ const EPOCH_LEAP_MAX: number = 1 << 20
 const CLOCK_EPOCH_MAX: number = 1 << 30
 const CLOCK_START_MS: number = Date.UTC(2026, 0, 1)
 /**
- * The amount by which `unseenEpoch` raises the epoch if it can't use the clock. We assume that an
- * ensemble elects fewer leaders than this between a backup and its restore.
+ * The amount by which `unseenEpoch` raises the epoch if the clock doesn't give a higher one. We
+ * assume that an ensemble has fewer elections than this between the time of a backup and the time
+ * when that backup is restored.
  */
 const EPOCHS_UNKNOWN = 10_000
 
@@ -108,10 +109,12 @@ export function isPlausibleEpoch(epoch: number, known: number): boolean {
  * disks.
  *
  * The new epoch must be higher than any that clients have seen, because a member refuses a client
- * that has seen a later zxid than the member's own. But clients may have seen epochs above `known`,
- * on members that are now lost or after an earlier restore. So we use the number of seconds since
- * 2026 as the epoch. That number is high enough, because no ensemble elects a leader every second.
- * If it isn't above `known`, we return `known + EPOCHS_UNKNOWN` instead.
+ * that has seen a later zxid than the member's own. But clients may have seen epochs above `known`.
+ * Those epochs may come from members that are now lost, or from an earlier restore.
+ *
+ * So we use the number of seconds since 2026 as the epoch. Epochs grow more slowly than that
+ * number, because no ensemble elects a leader every second. If the number isn't above `known`, we
+ * return `known + EPOCHS_UNKNOWN` instead.
  */
 export function unseenEpoch(known: number, wallMs: number): number {
   const seconds = Math.min(Math.floor((wallMs - CLOCK_START_MS) / 1000), CLOCK_EPOCH_MAX)

@@ -37,7 +37,8 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
     role,
     zxid: null,
     epoch: null,
-    // A member doesn't report one of these roles, for example in `srvr`, until it is synchronised.
+    // A member that reports one of these roles must be synchronised, because `srvr` shows no such
+    // role before then.
     isSynced: role === 'leading' || role === 'following' || role === 'observing',
     refusal,
     connections: null,

@@ -74,9 +74,9 @@ export interface Stance {
 export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
 
 /**
- * The size of an encoded `Stance`, which follows the `DiskReport`. A report can end with optional
- * fields, each of at least four bytes. The stance is shorter than that, so earlier zkcluster
- * versions don't mistake it for such a field.
+ * The size of an encoded `Stance`, which comes right after the `DiskReport`. A disk report can end
+ * with optional fields, each of which is at least four bytes long. A stance is shorter, so earlier
+ * zkcluster versions don't mistake it for one of those fields.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const

@@ -44,7 +44,10 @@ export function measureQuorumPacket(
   return next - at
 }
 
-/** End of the string or buffer at `at`; -1 while it is not complete. */
+/**
+ * Returns the offset just after the string or buffer that starts at `at`, or -1 if some of it
+ * hasn't arrived yet.
+ */
 function skipField(bytes: Uint8Array, at: number, end: number, maxField: number): number {
   if (at + 4 > end) return -1
   const length = intAt(bytes, at)
@@ -65,11 +68,14 @@ export class PacketStream {
   #start = 0
   #end = 0
   /**
-   * The part of the latest chunk that hasn't been copied into `#bytes`. It is used when a packet
-   * spans two chunks, because that packet is assembled in `#bytes`.
+   * A packet that spans two received chunks is assembled in `#bytes`. This field then holds the
+   * rest of the second chunk, which comes after that packet and hasn't been copied.
    */
   #following: Uint8Array = NOTHING
-  /** The last identities that were read, and where they lie in `#bytes`. */
+  /**
+   * The identities (`authinfo`) that were read last. The next two fields give their position in
+   * `#bytes`.
+   */
   #ids: readonly Id[] | null = null
   #idsStart = 0
   #idsLength = 0
@@ -163,17 +169,19 @@ export class PacketStream {
   }
 
   /**
-   * Appends bytes to `#bytes`. A received chunk is never overwritten. When `#bytes` is a received
-   * chunk, it has no space after `#end`, so this method allocates a new buffer.
+   * Appends bytes to `#bytes`. `#bytes` may be a chunk that was passed to `push`, and such a chunk
+   * is never overwritten. It has no space after `#end`, so this method moves the data to a new
+   * buffer first.
    */
   #append(more: Uint8Array): void {
     if (more.length === 0) return
     if (this.#end + more.length > this.#bytes.length) {
       const pending = this.#end - this.#start
       const lacking = this.#lackingBytes()
-      // Usually the new buffer is sized from the data length in the packet's header. A packet ends
-      // with a list of client identities (`authinfo`), whose size the header doesn't give. So while
-      // a long list is arriving, we double the buffer each time it is full.
+      // Usually the size of the new buffer follows from the data length in the packet's header. But
+      // a packet ends with a list of client identities (`authinfo`), and the header doesn't give
+      // the size of that list. So while a long list is arriving, we double the buffer each time it
+      // is full.
       const isAnnounced = lacking > AUTHINFO_USUAL_BYTES && more.length <= lacking
       const room = isAnnounced ? lacking : pending + more.length
       this.#moveTo(Math.min(pending + room, (pending + more.length) * GROWTH_MAX))

@@ -23,7 +23,7 @@ export function isPlainPath(view: DataView, start: number, length: number): bool
   let previous = SLASH
   const end = start + length
   for (let at = start + 1; at < end; at++) {
-    // Inside a name, four bytes are checked at a time.
+    // After the first byte of a name, skip ordinary characters four at a time.
     if (previous !== SLASH) while (at + 4 < end && isPartOfName(view.getInt32(at, true))) at += 4
     const byte = view.getUint8(at)
     if (byte < 0x20 || byte >= 0x7f) return false

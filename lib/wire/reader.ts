@@ -86,9 +86,9 @@ export class Reader {
   }
 
   /**
-   * Points the reader at the record in `part`. Use this if consecutive records are likely to lie in
-   * the same ArrayBuffer. `this.bytes` is set to that whole buffer, so that all its records can
-   * share one DataView.
+   * Points the reader at the record in `part`. Use this method if consecutive records are likely to
+   * lie in the same ArrayBuffer. It sets `this.bytes` to the whole ArrayBuffer, so the next record
+   * from that buffer doesn't need a new DataView.
    */
   resetToPart(part: Uint8Array): void {
     const { buffer, byteOffset } = part

@@ -15,7 +15,10 @@ export interface DelayFinding {
   readonly kind: (typeof DELAY_KINDS)[number]
   readonly member: PeerId
   readonly others: readonly PeerId[]
-  /** The mean delay or round trip. It is 0 for a closed port, and for a link that is cut. */
+  /**
+   * The mean CPU delay for a `cpu` finding, and otherwise the mean round-trip time. It is 0 for a
+   * closed quorum port, and for a link on which nothing arrives.
+   */
   readonly delayMs: number
 }
 

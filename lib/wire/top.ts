@@ -105,9 +105,9 @@ const OUTSTANDING = 4
 
 /**
  * Merges the rows of sibling znodes that have a similar load, in the subtree `parent` ('' for the
- * root). Such rows mean little by themselves: for example, every lock znode has a new name. Each
- * member merges its own rows too, but a single member may see too few of the siblings to merge
- * them.
+ * root). Separate rows for such siblings are of little use. For example, each attempt to take a
+ * lock creates a znode with a new name. Each member merges its own rows too, but a single member
+ * may see too few of the siblings to merge them.
  */
 function grouped(rows: readonly PathRates[], parent: string): readonly PathRates[] {
   const path = parent || '/'

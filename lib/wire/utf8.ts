@@ -112,8 +112,8 @@ export function utf8MaxLength(text: string): number {
  */
 export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
   if (text.length > SHORT_MAX_BYTES) {
-    // TextEncoder produces the same bytes as Jute if the text is ASCII. To test for that, give it
-    // room for only one byte per UTF-16 unit. If the whole text fits, the text is ASCII.
+    // For ASCII text, TextEncoder produces the same bytes as Jute. To find out whether the text is
+    // ASCII, give the encoder only one byte of room per UTF-16 unit. Any other text won't fit.
     const end = at + text.length
     if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
   }

@@ -2,8 +2,8 @@ import { highWord, lowWord } from '../../lib/wire/ids.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 
 /**
- * The length of one piece of a long answer. It is large enough to keep the number of pieces low,
- * and small enough that building one takes far less than a millisecond.
+ * A long answer to a four-letter command is built in pieces of about this length. Shorter pieces
+ * would be too numerous. At this length, building a piece still takes far less than a millisecond.
  */
 export const PIECE_LENGTH = 4096
 /** An upper bound for the length of the line that describes one client connection. */

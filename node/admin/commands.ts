@@ -71,8 +71,8 @@ export function runCommand(name: string, view: AdminView, query: Query): Pieces 
 type Entries = Iterable<readonly [string, JsonValue]>
 
 /**
- * Formats an answer: first the entries, then `command` and `error`. An entry named `error` replaces
- * the default one.
+ * Formats an answer as a JSON object. The fields in `entries` come first, followed by the fields
+ * `command` and `error`. If `entries` has its own `error` field, the parameter `error` is ignored.
  */
 export function commandAnswer(name: string, entries: Entries, error: string | null): Pieces {
   return printJson(new JsonEntries(withOutcome(name, entries, error)))

@@ -7,8 +7,9 @@ import type { Metrics } from '../../lib/base/metrics.ts'
 import type { AdminView, LeaderView } from './view.ts'
 
 /**
- * Connects every gauge to its reader. A gauge that belongs to one role, such as the leader, has no
- * value in the other roles. Before the member serves, only the gauges of the process have values.
+ * Gives every gauge the function that reads its value. A gauge that is specific to a role, such as
+ * leader, has no value while the member is in another role. Until the member serves clients, only
+ * the gauges about the process itself have values.
  */
 export function connectGauges(metrics: Metrics, view: AdminView): void {
   connectServerGauges(metrics, view)

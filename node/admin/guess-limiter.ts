@@ -25,7 +25,10 @@ interface Guesses {
 export class GuessLimiter {
   readonly #byAddress = new Map<string, Guesses>()
 
-  /** How long until this password may be checked. Times are monotonic. */
+  /**
+   * Returns how long `address` must wait before its password may be checked. `nowMs` comes from the
+   * monotonic clock.
+   */
   waitMs(address: string, password: string, nowMs: number): number {
     const { forgottenAtMs = nowMs, last } = this.#byAddress.get(networkOf(address)) ?? {}
     const waitMs = forgottenAtMs - nowMs - (GUESSES_AT_ONCE - 1) * GUESS_INTERVAL_MS

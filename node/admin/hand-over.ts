@@ -6,9 +6,9 @@ import { NOT_LEADING } from './own-commands.ts'
 type Leadership = Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
 
 /**
- * Returns the voters that could take over from this leader. They are synchronised with it, and
- * haven't joined this epoch as observers. If there is no such voter, a hand-over is pointless,
- * because an election would choose this member again.
+ * Returns the voters that could take over from this leader. Such a voter must be synchronised with
+ * the leader, and must be connected to it as a follower, not as an observer. If there is no such
+ * voter, a hand-over is pointless, because an election would choose this member again.
  */
 export function successorsOf({ learners, committedConfig }: Leadership): readonly PeerId[] {
   const voters = new Set(votersOf(committedConfig).map(({ id }) => id))

@@ -23,17 +23,17 @@ export interface CpuTimes {
 }
 
 /**
- * A write is assumed to cost as much CPU time as this many reads. The cost is estimated because
- * timing each request would slow it down. A write counts as at most `WRITE_CPU_MAX_MS`, so that a
- * few writes aren't blamed for the cost of very large reads.
+ * Used to estimate how much of the CPU time goes to writes, because timing each request would slow
+ * it down. A write is assumed to cost as much as this many reads, but at most `WRITE_CPU_MAX_MS`.
+ * Without that cap, a few writes would be blamed for the cost of very large reads.
  */
 const READS_PER_WRITE = 5
 const WRITE_CPU_MAX_MS = 1
 
 /**
- * The reported CPU pressure is the peak over this many samples. They cover a longer period than the
- * latency percentiles do. So as long as a latency percentile is high, any CPU pressure that caused
- * it is still reported.
+ * The CPU pressure that the member reports is the highest value in this many recent samples. These
+ * samples cover a longer period than the reported latency percentiles. So if CPU pressure has
+ * caused a high latency, the pressure is reported for at least as long as that latency.
  */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 
@@ -107,8 +107,9 @@ function figuresBetween(
 ): Pick<LoadView, 'utilization' | 'writeUtilization' | 'readsPerSecond'> {
   const grown = (key: Exclude<keyof Sample, 'zxid'>): number => Math.max(0, last[key] - first[key])
   const [elapsedMs, cpuMs, reads] = [grown('atMs'), grown('processMs'), grown('reads')]
-  // Leave out the time spent waiting for a core. On a crowded machine, a thread can be saturated
-  // although it gets only a fraction of a core.
+  // Compute how busy the serving thread is. Don't count the time in which it waited for a core as
+  // idle time. On an overloaded machine, a thread can be fully busy although it gets only a
+  // fraction of a core.
   const ofThread = grown('threadMs') / Math.max(1, elapsedMs - grown('threadWaitMs'))
   const utilization = Math.min(1, Math.max(ofThread, cpuMs / elapsedMs / last.limitCores))
   const isSameEpoch = epochOf(first.zxid) === epochOf(last.zxid)

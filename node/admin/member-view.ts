@@ -160,8 +160,8 @@ export class MemberView implements AdminView {
     if (!this.#pipeline.config.client.failsRuokInConflict || this.isServing()) return undefined
     const kind = this.#ensemble?.describe().question?.kind
     // A member can wait for an administrator's decision for several reasons, but `ruok` fails only
-    // for the two below. The other reasons can go away when another pod restarts. If `ruok` failed
-    // for them too, this pod's failing probe would block the restart of that other pod.
+    // for the two below. The other reasons can go away when another pod restarts. `ruok` must not
+    // fail for those, because a failing health probe on this pod would block that restart.
     if (kind !== 'stays out' && kind !== 'histories conflict') return undefined
     return `This member waits for a decision (${kind}): see its log, or zk recover\n`
   }
@@ -204,8 +204,8 @@ export class MemberView implements AdminView {
   }
 
   /**
-   * The quota figures. They are cached, because four gauges read them in a row and there may be
-   * thousands of quotas.
+   * Returns the limits and usage of the quotas. The result is cached, because four gauges ask for
+   * it one after another, and there may be thousands of quotas.
    */
   quotas(): QuotaCounts {
     const { lastZxid } = this.#pipeline.database

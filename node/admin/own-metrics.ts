@@ -5,9 +5,9 @@
 import type { AdminView } from './view.ts'
 
 /**
- * Our gauges in a Prometheus scrape, for alerts and the Grafana dashboard. Prometheus values are
- * doubles. A recovery from a lost quorum can raise the zxids above 2^53, and the gauges then show
- * them rounded.
+ * The gauges that zkcluster adds to a Prometheus scrape, for alerts and the Grafana dashboard.
+ * Prometheus stores values as doubles, so it shows zxids above 2^53 rounded. Zxids can get that
+ * high after a recovery from a lost quorum.
  */
 export const STATE_GAUGES = {
   zkcluster_last_zxid: 'The zxid of the last applied transaction, as epoch * 2^32 + counter.',

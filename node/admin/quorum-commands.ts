@@ -115,8 +115,9 @@ function slowFields(view: AdminView): JsonObject {
 }
 
 /**
- * Implements `disks`, which `zk recover` and the operator show before an administrator chooses a
- * history. Apache has no such command.
+ * Implements the command `disks`, which reports what data each member has. `zk recover` and the
+ * operator show this report to an administrator who must choose which member's data to keep. Apache
+ * has no such command.
  */
 function disks(view: AdminView): DisksFields {
   const quorum = view.quorum()

@@ -36,9 +36,9 @@ export class RiskMonitor {
     if (volume === undefined) return
     const { intervalMs, retainCount } = config.storage.purge
     const usedBytes = volume.sizeBytes - volume.freeBytes
-    // With autopurge, snapshots and logs don't accumulate forever. So leave out the size of the
-    // current files. Instead, count the size of the tree once for each snapshot that autopurge
-    // keeps.
+    // With autopurge, old snapshots and logs are deleted, so their current size says little about
+    // long-term growth. Replace it with an estimate of what autopurge keeps: `retainCount`
+    // snapshots, each as large as the tree.
     const retainedBytes =
       intervalMs > 0 ? usedBytes - this.#fileBytes() + retainCount * treeBytes : usedBytes
     this.#disk.add(nowMs, retainedBytes)

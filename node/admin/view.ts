@@ -25,8 +25,8 @@ export interface AdminView {
   readonly metrics: Metrics
   readonly stats: ServerStats
   /**
-   * Set only with the Prometheus metrics provider, which changes the format of `mntr` and what
-   * `srst` resets.
+   * Undefined unless the Prometheus metrics provider is configured. With that provider, `mntr` has
+   * a different format, and `srst` resets a different set of values.
    */
   readonly prometheus: PrometheusView | undefined
 
@@ -89,9 +89,9 @@ export interface AdminView {
   /** The newest snapshot taken or loaded; undefined before the first. */
   lastSnapshot(): SnapshotView | undefined
   /**
-   * Returns the member's TLS certificate that expires first. With the argument `'members'`, it
-   * returns the certificate that this member presents to other members. Undefined if there is no
-   * such certificate.
+   * Returns whichever of the member's TLS certificates expires first. With the argument
+   * `'members'`, it returns the certificate that this member presents to other members. The result
+   * is undefined if there is no such certificate.
    */
   readonly certificate: (use?: 'members') => CertificateView | undefined
   /** The keys of `envi`, in Apache's order. */
@@ -509,8 +509,8 @@ export interface LeaderView {
 export type Authorization = 'authorized' | 'unauthenticated' | 'denied' | 'unproven'
 
 /**
- * Snapshot and restore on request. If a promise is rejected, the AdminServer answers with status
- * 500.
+ * The operations behind the AdminServer's `snapshot` and `restore` commands. If one of them
+ * rejects, the AdminServer answers with status 500.
  */
 export interface SnapshotOperations {
   readonly isSnapshotEnabled: boolean

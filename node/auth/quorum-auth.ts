@@ -63,9 +63,9 @@ export const REFUSED = 'refused'
 
 /**
  * Checks whether a Kerberos principal belongs to a member. As in Apache ZooKeeper, the principal's
- * host must be one of `hosts`, and its service and realm are not checked. A peer with the same
- * principal as this member (`own`) is always admitted, even if no `server.N` entry names its host.
- * Such a peer has proved that it holds the same Kerberos key as this member.
+ * host must be one of `hosts`, and its service and realm are not checked. `own` is this member's
+ * principal. A peer with that same principal is admitted whatever its host, because it has proved
+ * that it holds this member's Kerberos key.
  */
 export function admitMember(
   principal: string,
@@ -112,8 +112,8 @@ export class ConnectingExchange implements AuthExchange {
     if (!isLast && status !== QuorumAuthStatus.inProgress) return failed(REFUSED)
     const answer = this.#side.answer(token ?? NOTHING)
     if (answer.outcome === 'failed') return failed(answer.reason)
-    // The other side must report success in the same packet that completes the proof of its
-    // identity. Fail if it reports success earlier or later.
+    // The other side must set the status `success` on exactly the packet whose token completes the
+    // SASL exchange. Fail if that status comes earlier or later.
     if (isLast !== (answer.outcome === 'done')) return failed(`status ${status} at the wrong time`)
     if (answer.outcome === 'done') return { state: 'done', send: NOTHING, rest, user: answer.user }
     return { state: 'open', send: packet(QuorumAuthStatus.inProgress, answer.token) }

@@ -58,7 +58,7 @@ interface SchemeOptions {
 
 const FAILED: AuthOutcome = { outcome: 'failed' }
 
-/** The schemes of a member by name. */
+/** The authentication schemes that a member supports, indexed by name. */
 export class Schemes {
   readonly skipAcl: boolean
   readonly sasl: ClientSasl | undefined

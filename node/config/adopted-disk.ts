@@ -19,9 +19,9 @@ export function dataDirOn(volume: string, adoptFrom: string | undefined): string
  * Checks the server list that pravega's operator has left on the volume. Returns the reason why a
  * member must not start with that list, or undefined if the list is usable.
  *
- * Pravega's zoo.cfg is at the path where a member saves its own zoo.cfg, so the member would take
- * its server list from that file. `dynamicCfg` is the content of the dynamic configuration file
- * that `zooCfg` refers to.
+ * A member saves its zoo.cfg at the same path as pravega's operator does. So at its first start,
+ * the member would read pravega's file and use that server list. `zooCfg` is the content of that
+ * file, and `dynamicCfg` is the content of the dynamic configuration file that it names.
  */
 export function unusableListReason(
   zooCfg: string,

@@ -23,7 +23,10 @@ export interface ConfiguredEnsemble {
   readonly membership: Membership
   /** A proposed configuration that is newer than `membership`. */
   readonly lastSeen: Membership | undefined
-  /** True if `membership` comes from the data directory, because the list in zoo.cfg is older. */
+  /**
+   * True if `membership` was read from the copy in the data directory, because that copy is newer
+   * than the server list in zoo.cfg.
+   */
   readonly isKept: boolean
   /** The member's id, or undefined if myid is missing or invalid. */
   readonly serverId: PeerId | undefined
@@ -57,8 +60,8 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
       : readDynamic(sources, dynamicConfigPath, findings)
   const alone = { membership: filed ?? NO_MEMBERS, lastSeen: undefined, isKept: false, ...own }
   if (configPath === undefined) return alone
-  // The data directory may hold its own copies of the membership. If reconfig is disabled, ignore
-  // them and use only zoo.cfg and its dynamic files, as Apache does.
+  // The member may have saved a copy of the membership in its data directory. If reconfig is
+  // disabled, ignore that copy. Use only zoo.cfg and its dynamic files, as Apache does.
   const paths = read.features.reconfigEnabled ? keptPaths(configPath, dataDir) : undefined
   const kept = paths && readWhole(sources, paths.committed, findings)
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
@@ -66,8 +69,8 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
     .reduce(newerOf, undefined)
   const newest = newerOf(filed, kept) ?? NO_MEMBERS
   const lastSeen = (next?.version ?? 0n) > newest.version ? next : undefined
-  // `filed` is undefined if the server list in zoo.cfg is invalid. That problem has already been
-  // added to `findings`.
+  // `filed` is the membership from zoo.cfg or its dynamic file. It is undefined if that membership
+  // is invalid, and the problem has then already been added to `findings`.
   if (filed === undefined || newest !== kept) return { ...alone, lastSeen }
   const membership = startWithKept(kept, filed, own.serverId, paths!.committed, findings)
   return { membership, lastSeen, isKept: true, ...own }

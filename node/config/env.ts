@@ -53,8 +53,9 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
   const { path, text: generated } = layout.zooCfg
   const files = [...layout.files, layout.zooCfg].filter(file => readFile(file.path) === undefined)
   const text = readFile(path) ?? generated
-  // Don't warn if the file equals what we would generate, because then an earlier start has written
-  // it from the same variables.
+  // An existing zoo.cfg takes precedence over the variables, so warn that they are ignored. No
+  // warning is needed if the file equals the text that we would generate, because then an earlier
+  // start has written it from the same variables.
   if (text !== generated) warnIgnored(layout, environment, findings)
   warnUnread(layout, environment, findings)
   const id = serverId(layout, readFile, findings)

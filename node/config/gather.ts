@@ -15,7 +15,10 @@ interface Gathered {
    * hidden.
    */
   readonly properties: ReadonlyMap<string, string>
-  /** Looks up a system property by name. Unlike `properties`, it returns secrets as they are. */
+  /**
+   * Looks up a system property by name. Unlike `properties`, this function returns the real values
+   * of secrets.
+   */
   readonly propertyOf: PropertyOf
   /** Whether the value of a key must not be shown. */
   readonly isSecret: (name: string) => boolean

@@ -32,8 +32,9 @@ export function keptPaths(configPath: string, dataDir: string): KeptPaths | unde
 }
 
 /**
- * Returns the membership that member `me` starts with. Call this when the stored membership `kept`
- * is newer than `filed`, the server list in zoo.cfg. `path` is the file that `kept` was read from.
+ * Returns the membership that member `me` starts with. `kept` is the membership in the data
+ * directory, and was read from the file `path`. `filed` is the server list in zoo.cfg. Call this
+ * only if `kept` is newer than `filed`.
  */
 export function startWithKept(
   kept: Membership,
@@ -59,10 +60,10 @@ export function startWithKept(
   }
   const own = me === undefined ? undefined : memberOf(filed, me)
   if (own === undefined || memberOf(kept, own.id) !== undefined) return kept
-  // zoo.cfg lists this member, but the newer membership doesn't. So the member either has been
-  // removed or hasn't joined yet. Start it as an observer, so that it can't vote. Lower the version
-  // of its configuration by one, so that it adopts the other members' configuration as soon as it
-  // reaches them.
+  // zoo.cfg lists this member, but the newer membership in the data directory doesn't. So the
+  // member either has been removed or hasn't joined yet. Start it as an observer, so that it can't
+  // vote. Also lower the version of its configuration by one. The other members' configuration then
+  // looks newer, and this member adopts it as soon as it reaches them.
   const observer: Member = { ...own, role: 'observer' }
   const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
   return { ...kept, members, version: kept.version - 1n }
@@ -75,9 +76,9 @@ export function startWithKept(
 function haveCommonPlace(kept: Membership, filed: Membership): boolean {
   const known = placesOf(kept)
   const named = placesOf(filed)
-  // zoo.cfg may contain no address that can be compared. With Docker Compose, a member's own
-  // `server.N` line uses 0.0.0.0, and the first member may have no other server line. Count that
-  // case as a match.
+  // zoo.cfg may contain no address that can be compared. That happens with Docker Compose: a
+  // member's own `server.N` line uses 0.0.0.0, and the first member's zoo.cfg may list no other
+  // server. Treat this case as if the configurations had an address in common.
   if (named.length === 0) return filed.members.length > 0
   return named.some(place => known.includes(place))
 }

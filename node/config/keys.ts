@@ -72,7 +72,10 @@ export const DOCUMENTED_NAMES: ReadonlyMap<string, string> = new Map([
   ['maxTimeToWaitForEpoch', 'leader.maxTimeToWaitForEpoch'],
 ])
 
-/** Finds the key with this name, or the family that the name belongs to. */
+/**
+ * Finds the key with this name. A name such as `server.3` matches the key `server.N`, which stands
+ * for a whole family of names.
+ */
 export function findKey(name: string): Key | undefined {
   const key = BY_NAME.get(name)
   if (key !== undefined) return key

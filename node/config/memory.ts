@@ -25,15 +25,15 @@ export interface MemoryShares {
    */
   readonly clientBytes: number
   /**
-   * The memory for recent transactions, which are kept for synchronising learners. The replies from
-   * one iteration of the event loop may use the same amount.
+   * The memory for recent transactions, which are kept for synchronising learners. The same value
+   * separately limits the replies that are buffered while one I/O event is handled.
    */
   readonly bufferBytes: number
   /**
-   * The memory limit for the writes in flight in one lane. A lane is a group of writes: heavy
-   * writes have their own lane, so that they don't block light ones
-   * (`node/pipeline/limits/lanes.ts`). Every member has its own lanes, and the leader holds several
-   * copies of each write in any of them.
+   * The memory limit for the writes in flight. It applies separately to light writes and to heavy
+   * writes, so that heavy writes don't block light ones. The two groups are called lanes
+   * (`node/pipeline/limits/lanes.ts`). The limit is per member, but the leader has to hold several
+   * copies of the writes from all members.
    */
   readonly laneBytes: number
   /**
@@ -42,8 +42,8 @@ export interface MemoryShares {
    */
   readonly backlogBytes: number
   /**
-   * The memory use that the process should stay below. The rest of the limit is for mapped code and
-   * for sudden peaks.
+   * The process should keep its memory use below this value. The rest of `limitBytes` is left for
+   * memory-mapped program code and for sudden peaks.
    */
   readonly safeBytes: number
 }
@@ -56,9 +56,9 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     limitBytes,
     dataBytes,
     reserveBytes: Math.ceil(dataBytes / 16),
-    // Of the memory that remains after `RUNTIME_BYTES`, three quarters are for znodes and one
-    // eighth is for clients. So the clients get a sixth of `dataBytes`. The last eighth is for
-    // buffers and for allocated blocks that are unused.
+    // After `RUNTIME_BYTES` is subtracted, six eighths of the memory go to znodes (`dataBytes`) and
+    // one eighth goes to clients, which is `dataBytes / 6`. The last eighth is left for buffers,
+    // and for memory that is allocated but unused.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
     // Keep this limit small. All writes in flight may be committed at once, and the member serves
@@ -71,7 +71,7 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
   }
 }
 
-/** Returns the memory limit that gives a member this many `dataBytes`. */
+/** Returns the memory limit that a member needs in order to have `dataBytes` for its znodes. */
 export function limitFor(dataBytes: number): number {
   return RUNTIME_BYTES + Math.ceil((dataBytes * 4) / 3)
 }

@@ -67,9 +67,10 @@ const FOREIGN: DiskClass = { is: 'obsolete', version: 'foreign' }
 const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
 
 /**
- * Classifies the disk of a member that was removed from the ensemble in the configuration with this
- * `version`. The data from before the removal must be erased. If the disk has already been erased
- * for this removal, the member keeps the data that it has received since.
+ * Classifies the disk of a member that was removed from the ensemble. `version` is the version of
+ * the configuration that removed the member. The data from before the removal must be erased. If
+ * the disk has already been erased for this removal, the member keeps the data that it has received
+ * since.
  */
 function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
   const isOlder =
@@ -149,10 +150,10 @@ function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
  * configuration on such a disk names members that may never start. That attempt never served a
  * client, so it is safe to replace its configuration with the new one.
  *
- * While the operator allows the ensemble to start for the first time, `firstStartOf` is the uid of
- * the ZkCluster. The value comes from a mounted ConfigMap, which may be outdated, so the ensemble
- * may in fact have started already. The disk therefore counts as abandoned only if it doesn't
- * record the same uid. A disk with the same uid belongs to the current attempt, and may hold later
+ * `firstStartOf` is the uid of the ZkCluster. It is set only while the operator is starting the
+ * ensemble for the first time. However, the value comes from a mounted ConfigMap, which may be
+ * outdated, so the ensemble may have started already. That is why a disk that records the same uid
+ * never counts as abandoned. Such a disk belongs to the current attempt, and may hold later
  * reconfigurations that the member must not forget.
  */
 function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): boolean {
@@ -174,9 +175,10 @@ function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
 }
 
 /**
- * Returns the reason to refuse a disk that belongs to another ZkCluster. If that cluster had a
- * single voter, the configuration on the disk names no other member. This member would then form a
- * quorum by itself, and serve different data than the rest of its ensemble.
+ * Returns the reason to refuse a disk that belongs to another ZkCluster. Using the disk would be
+ * dangerous if that cluster had a single voter, because the configuration on the disk then names no
+ * other member. This member would form a quorum by itself, and serve different data than the rest
+ * of its ensemble.
  */
 function ofOtherCluster(
   { podName, isVoter }: PodWorld,

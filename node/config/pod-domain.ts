@@ -17,9 +17,10 @@ export function ownDomain(given: string, podName: string, hosts: string): string
 }
 
 /**
- * Detects `server.N` lines that were copied from another domain, and returns that domain. The first
- * label of a domain is the name of a Service, and only hosts with the same first label as `domain`
- * are considered. Returns undefined if any of those hosts is in `domain` itself.
+ * Checks whether the `server.N` lines were copied from a domain other than `domain`, and returns
+ * that other domain. Only hosts of the same Service are considered, which means that their domain
+ * starts with the same label as `domain`. Returns undefined if any of those hosts is in `domain`
+ * itself.
  */
 export function otherDomain(lines: string, domain: string): string | undefined {
   const [service] = domain.split('.')

@@ -38,8 +38,8 @@ export interface PodWorld {
    */
   readonly wipe: string
   /**
-   * A line `id=uid` for each member whose disk began as a copy from another ensemble. The uid is
-   * that of the ZkCluster that restored the disk.
+   * A line `id=uid` for each member whose disk was restored from another ensemble's disk. `uid`
+   * identifies the ZkCluster that did the restore.
    */
   readonly restored: string
   /**
@@ -75,14 +75,21 @@ export interface PodDisk {
    * this member began to use the data volume.
    */
   readonly isLogLost: boolean
-  /** The version from `PodWorld.wipe` for which the member last erased this disk. */
+  /**
+   * The member erases its disk after it has been removed from the configuration. This is the
+   * configuration version (from `PodWorld.wipe`) of the removal for which it last did so.
+   */
   readonly wipedAt: string | undefined
   /**
-   * If this disk began as a copy of another member's disk, the uid from `PodWorld.restored` that
-   * the member saved when it took the disk over.
+   * Set if this disk began as a copy of another member's disk. It is the uid of the ZkCluster that
+   * restored the disk. The member saved that uid from `PodWorld.restored` when it took the disk
+   * over.
    */
   readonly restored: string | undefined
-  /** The uid of the ZkCluster that was being created when this member first started. */
+  /**
+   * If this member first started during the creation of a ZkCluster, this is the uid of that
+   * ZkCluster.
+   */
   readonly firstStartOf: string | undefined
   /**
    * Describes the files that a different ZooKeeper installation has left on the disk. It is absent

@@ -100,8 +100,8 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
     }
     case 'own': {
       // During a migration, a new member first follows the old ensemble without being in that
-      // ensemble's configuration. A configuration that the member saved in that phase doesn't list
-      // the member, so don't start with it.
+      // ensemble's configuration. If the member saved its zoo.cfg in that phase, the saved list of
+      // servers doesn't include the member itself. So don't start with that zoo.cfg.
       const isShadow = isMigrating(world) && !listsVoter(membersOf(disk), id)
       return start(world, id, { hasData, savedCfg: isShadow ? undefined : disk.zooCfg })
     }

@@ -22,5 +22,5 @@ export class Secret {
   }
 }
 
-/** Replaces a secret wherever settings are shown. */
+/** The text that is shown in place of a secret. */
 export const HIDDEN = '(hidden)'

@@ -31,8 +31,8 @@ export class UnreadKeys {
   }
 
   /**
-   * Returns whether this unknown name may get a warning. Once `COMPARED_MAX` names have been seen,
-   * a new name is only counted.
+   * Checks whether a warning may be issued for this unknown key name. Only the first `COMPARED_MAX`
+   * unknown names get a warning. Further names are only counted.
    */
   takes(name: string): boolean {
     if (this.#nearest.has(name) || this.#nearest.size < COMPARED_MAX) return true
@@ -49,8 +49,9 @@ export class UnreadKeys {
   }
 
   /**
-   * Whether the value of a property must be hidden. That is true for known secret keys, for names
-   * that look like a secret, and for unknown names that were not compared with the known keys.
+   * Checks whether the value of a property must be hidden. That is true for keys that are declared
+   * as secret, and for names that look like a secret. It is also true for unknown names beyond the
+   * first `COMPARED_MAX`, because we haven't checked whether those are misspelt secret keys.
    */
   isSecret(name: string): boolean {
     const own = name.startsWith(PROPERTY_PREFIX) ? name.slice(PROPERTY_PREFIX.length) : name

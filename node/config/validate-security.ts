@@ -100,8 +100,8 @@ function enforcedSchemes(config: Config, read: ParsedSettings, findings: Finding
   }
   const available = availableSchemes(config)
   for (const scheme of schemes) {
-    // `super` is always available: a super user gets an id of that scheme, whichever provider has
-    // verified the user.
+    // The scheme `super` needs no provider of its own. Whichever provider authenticates a super
+    // user also gives that user an id with this scheme.
     if (available.has(scheme) || scheme === 'super') continue
     if (scheme === 'sasl') {
       const expected = `expected -D${JAAS_KEY}=<path of a JAAS file with a section Server>`
@@ -148,7 +148,7 @@ function isDigestOf(algorithm: DigestAlgorithm, text: string): boolean {
   const digest = /^[^:]+:([A-Za-z0-9+/]+)(={0,2})$/.exec(text)
   if (digest === null) return false
   const [, units = '', padding = ''] = digest
-  // The names of all other algorithms contain the number of bits.
+  // If an algorithm isn't in `BITS`, its name ends with its number of bits.
   const bytes = (BITS[algorithm] ?? Number(algorithm.slice(-3))) / 8
   return (
     units.length + padding.length === 4 * Math.ceil(bytes / 3) &&

@@ -397,9 +397,10 @@ function dataIsSafe({ config, findings }: Facts): void {
 /**
  * Returns the client address of a member whose `server.N` line includes one. `line` is the address
  * in that line. `fromKeys` is the address from keys such as `clientPort` and `clientPortAddress`.
- * It must equal `line`, or be the wildcard address with the same port. If only the hosts differ and
- * one of them is a name, this function merely warns. It doesn't resolve names, so both hosts may
- * mean the same address.
+ *
+ * `fromKeys` must equal `line`, or be the wildcard address with the same port. If only the hosts
+ * differ and one of them is a host name, the result is a warning instead of an error. This function
+ * doesn't resolve host names, so it can't tell whether the two hosts are the same.
  */
 export function resolveClientAddress(
   portKey: string,

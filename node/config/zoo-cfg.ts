@@ -128,9 +128,9 @@ function clientAddress(
   const own = memberOf(ensemble.membership, ensemble.serverId)
   const line = portKey === 'clientPort' ? own?.clientAddress : own?.secureClientAddress
   if (line === undefined) return fromKeys
-  // If the membership comes from the data directory, ignore the port and address keys in zoo.cfg.
-  // They may be outdated, because a reconfig can change the address, but can't remove those keys
-  // from a read-only zoo.cfg.
+  // If the membership comes from the data directory, use its address and ignore keys such as
+  // `clientPort` in zoo.cfg. A reconfig may have changed the address. If zoo.cfg is read-only, it
+  // then still has the outdated keys.
   if (ensemble.isKept) return line
   return resolveClientAddress(portKey, fromKeys, line, ensemble.serverId, findings)
 }

@@ -1,6 +1,8 @@
 /**
- * Estimates how long a write would take under each possible leader (decision 20). The choice of a
- * successor, the automatic hand-over and the findings for administrators all use these functions.
+ * Estimates how long a write would take under each possible leader
+ * (docs/internals/decisions/0020-members-measure-their-delays.md). The estimates are used to choose
+ * the next leader, to decide whether a slow leader should hand over, and to report slow members to
+ * administrators.
  */
 import type { DelayReport, LinkReport } from '../../lib/wire/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
@@ -16,13 +18,13 @@ export type Reports = ReadonlyMap<PeerId, DelayReport>
  */
 const CPU_COUNTS_FROM_MS = 300
 /**
- * Jitter below this value is ignored. A link that loses a tenth of its packets still exceeds it,
- * because each retransmission takes 200 ms.
+ * Jitter below this value is ignored. The value is low enough to detect a link that loses a tenth
+ * of its packets, because each retransmission adds 200 ms.
  */
 const JITTER_COUNTS_FROM_MS = 50
 /**
- * One leader is clearly slower than another if its writes take at least twice as long, and also at
- * least this much longer.
+ * A leader counts as clearly slower than another only if its writes take at least this many
+ * milliseconds longer. They must also take at least twice as long.
  */
 const GAIN_LEAST_MS = 20
 
@@ -59,9 +61,9 @@ export function diskDelayMs(reports: Reports, id: PeerId): number {
 }
 
 /**
- * Checks whether the member has so much traffic, such as a snapshot transfer or many writes, that
- * this may explain delays on its links. The member isn't blamed for those delays, because any other
- * member in the same role would have the same traffic.
+ * Checks whether the member has heavy traffic, such as a snapshot transfer or many writes. Such
+ * traffic can delay its links. The member isn't blamed for those delays, because any other member
+ * in the same role would have the same traffic.
  */
 export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
   return reports.get(id)?.hasHeavyTraffic === true

@@ -10,7 +10,10 @@ import {
   type Reports,
 } from './estimate.ts'
 
-/** A longer round trip counts as a fault, because no two places on earth are this far apart. */
+/**
+ * A link counts as slow if even its shortest round trip takes longer than this. The distance
+ * between two places on earth can't explain such a delay.
+ */
 const DISTANCE_MOST_MS = 500
 
 /**

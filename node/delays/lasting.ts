@@ -11,7 +11,10 @@ import { WINDOW_MS } from './link-meter.ts'
  * a lasting problem.
  */
 const LASTS_FROM_MS = 2 * WINDOW_MS
-/** A condition that has ended is forgotten after this time at the latest. */
+/**
+ * The upper limit of a condition's time counter. So a condition that has become false is forgotten
+ * after this time at the latest.
+ */
 const CREDIT_MOST_MS = 20_000
 
 interface Tracked<T> {
@@ -34,8 +37,8 @@ export class Lasting<T> {
   }
 
   /**
-   * The lasting conditions whose time counter (`creditMs`) is still at least LASTS_FROM_MS. The
-   * other lasting conditions have been false for a while, and may soon be forgotten.
+   * The lasting conditions, without those that are fading. A condition is fading if it has been
+   * false for so long that its time counter (`creditMs`) has dropped below LASTS_FROM_MS.
    */
   get confirmed(): readonly T[] {
     const confirmed = [...this.#tracked.values()].filter(

@@ -28,8 +28,8 @@ export class LinkMeter {
   }
 
   /**
-   * Records the answer to a ping. If earlier pings are still unanswered, they were lost when the
-   * connection was replaced. They are treated as if they had been answered now.
+   * Records the answer to a ping. Any earlier ping that is still unanswered must have been lost
+   * when the connection was replaced. Such a ping is treated as if it had been answered now.
    */
   answered(sequence: number, nowMs: number): void {
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
@@ -40,9 +40,9 @@ export class LinkMeter {
   }
 
   /**
-   * Updates the link's "distance", which is its round-trip time without any queueing. The distance
-   * is the shortest recent round trip. During heavy traffic it can only go down, because a queue
-   * that never empties would otherwise be mistaken for a longer distance.
+   * Updates the link's "distance", which is its round-trip time without any queueing. The shortest
+   * recent round trip serves as the distance. During heavy traffic, the distance is never raised.
+   * Every ping may then have to wait in a queue, and that wait must not be mistaken for distance.
    */
   updateDistance(hasHeavyTraffic: boolean): void {
     const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))

@@ -16,12 +16,14 @@ export const PING_EVERY_MS = 1000
  * far apart.
  */
 const REPORT_KEPT_MS = 30_000
-/** A missing election connection is opened again after this many pings. */
+/**
+ * If the election connection to a member is missing, we try to open it once per this many pings.
+ */
 const REOPEN_EVERY = 5
 /**
- * Traffic at this rate or above counts as heavy, because it can saturate a slow link. Heavy traffic
- * excuses delays on a link, but it can't hide serious packet loss. On a link that loses enough
- * packets to be reported, TCP doesn't reach this rate.
+ * Traffic at this rate or above counts as heavy, because it can saturate a slow link. Delays during
+ * heavy traffic are blamed on the traffic instead of the link. That can't hide serious packet loss,
+ * because TCP doesn't reach this rate on a link that loses so many packets.
  */
 const HEAVY_BYTES_PER_SECOND = 250_000
 /** The maximum number of members to track. No real ensemble has this many. */
@@ -50,7 +52,7 @@ export interface DelayNetwork {
 /** This member's current view of the leader and the voters. */
 export interface Place {
   readonly voters: readonly PeerId[]
-  /** The leader's id. Undefined unless this member serves. */
+  /** The leader's id. Undefined while this member isn't serving clients. */
   readonly leader: PeerId | undefined
   readonly hasYielded: boolean
 }

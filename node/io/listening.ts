@@ -237,7 +237,10 @@ async function gatewayOf({ server, security, log }: OpenMember): Promise<Gateway
   return new Gateway(server, dashboard, security.adminSubject, log)
 }
 
-/** Binds `port`, or on a laptop the next free one. */
+/**
+ * Binds `port`. If that port is taken and the member was started with `npm start` (`isLaptop`),
+ * binds the next free port instead.
+ */
 async function fromPort<T>(
   isLaptop: boolean,
   port: number,

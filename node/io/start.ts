@@ -123,7 +123,8 @@ function parseOrExplain() {
       const [word] = positionals
       throw new Error(`${word} is no option; npm wants them behind --: npm start -- --voters 5`)
     }
-    // Options such as `--voters 5` imply `--laptop`.
+    // Options such as `--voters 5` describe a trial ensemble on this machine, so they imply
+    // `--laptop`.
     const describesSeveral = [values.voters, observers, values.data].some(
       each => each !== undefined,
     )
@@ -150,8 +151,9 @@ function isStartScript([script, command = 'start-foreground']: readonly string[]
 }
 
 /**
- * Throws if the first argument is a shell script that `runIfProgram` couldn't find. Otherwise the
- * script would be mistaken for a zoo.cfg.
+ * Throws if the first argument is a shell script. `runIfProgram` would already have run the script
+ * if it existed as a program. Without this check, the name would be mistaken for the path of a
+ * zoo.cfg.
  */
 function noOtherScript(words: readonly string[]): void {
   const [script = ''] = words

@@ -1,7 +1,7 @@
 /**
  * Chooses the address at which to connect to another member. A member may have several addresses,
- * each on its own network. After it has moved, some configurations still list its old addresses.
- * Each address may be a name with several IP addresses. The rules are:
+ * each on its own network. If a member's addresses have changed, some configurations still list the
+ * old ones. Each address may be a name with several IP addresses. The rules are:
  *
  * 1. All listed addresses are tried in parallel, and each gets the whole time limit.
  * 2. A member listens at the first IP address of its name. The name's other IP addresses are
@@ -47,9 +47,9 @@ export interface DialRequest<Socket> {
  * retries, because the kernel waits longer and longer between them.
  */
 const RETRY_MS = 500
-/** This wait is long enough for a nearby machine to answer, and short compared with an election. */
+/** The time that a nearby machine is given to answer. It is short compared with an election. */
 const NEARBY_MS = 100
-/** This wait is long enough for a machine on another continent to answer. */
+/** The time that a machine on another continent is given to answer. */
 const DISTANT_MS = 400
 const TIMED_OUT: Failure = { message: 'timed out' }
 
@@ -64,8 +64,8 @@ export function dial<Socket>(options: DialerOptions, request: DialRequest<Socket
 }
 
 /**
- * Returns the time limit for connecting. It is shorter for a member with several addresses, because
- * one of them may be down.
+ * Returns the time limit for connecting. It is shorter for a member with several addresses, so that
+ * we don't wait long for an address whose network is down.
  */
 function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
   const { reachabilityCheckEnabled, reachabilityCheckTimeoutMs } = options.multiAddress
@@ -74,10 +74,10 @@ function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
 }
 
 /**
- * Returns how long to wait for a host name's other IP addresses after its first one has failed. The
- * wait is longer if another address is of the same family (IPv4 or IPv6) as the first. A member
- * listens at the first address that DNS gave it, and DNS may have used a different order for that
- * member. So the member may really be listening at the other address.
+ * Returns how long to wait for a host name's other IP addresses after its first one has failed. A
+ * member listens at the first address that DNS gave it, but DNS may have given us the addresses in
+ * a different order. So the member may really be listening at another address of the same family
+ * (IPv4 or IPv6). If there is such an address, the wait is longer.
  */
 function fallbackLimitMs(
   [first = '', ...others]: readonly string[],
@@ -98,8 +98,9 @@ interface Route {
    */
   ips: readonly string[] | undefined
   /**
-   * How long to wait for the remaining IP addresses after a handshake has failed. A proxy accepts
-   * connections even while its member doesn't listen, so that failure is treated like a refusal.
+   * How long to wait for the remaining IP addresses after a handshake has failed. We treat a failed
+   * handshake like a refused connection. A proxy in front of a member accepts connections even
+   * while the member isn't listening, so only the handshake fails.
    */
   limitMs?: number
   hasFailed: boolean

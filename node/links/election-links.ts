@@ -64,9 +64,9 @@ class PeerLink {
   waiting: Uint8Array | undefined = undefined
   /**
    * `unanswered` counts the messages that were sent since this connection last received data.
-   * `unansweredSinceMs` is when the second of those messages was sent. The wait isn't measured from
-   * the first one, because that is often the last message of an earlier election, and needed no
-   * answer.
+   * `unansweredSinceMs` is the time at which the second of those messages was sent. The first
+   * message isn't used for this, because it is often the last message of an earlier election, and
+   * needed no answer.
    */
   unanswered = 0
   unansweredSinceMs = 0
@@ -78,15 +78,16 @@ interface Attempt {
 }
 
 /**
- * A connection is replaced if no answer has arrived for this long. The time is longer than any
- * round trip. If a working connection is replaced by mistake, no vote is lost.
+ * A connection is replaced if it has been silent for this long and more than `UNANSWERED_MAX`
+ * messages are unanswered. This time is longer than any round trip. If a working connection is
+ * replaced by mistake, no vote is lost.
  */
 const SILENT_MS = 900
 /** A warning is logged once a peer has been unreachable for this long. */
 const UNREACHED_MS = 3000
 /**
- * How many messages may go unanswered before a connection is replaced. A missing answer is normal,
- * because a peer with the same vote does not reply.
+ * A connection is replaced only if more than this many messages are unanswered. A few missing
+ * answers are normal, because a peer with the same vote doesn't reply.
  */
 const UNANSWERED_MAX = 3
 const KEEP_ALIVE_MS = 10_000
@@ -193,13 +194,13 @@ export class ElectionLinks {
   }
 
   /**
-   * Asks other members to connect to this member. If a member does, that proves that it could reach
-   * this member as its leader. A member is asked if `isAsked` returns true for its host, and if it
-   * hasn't connected already.
+   * Asks other members to connect to this member. A member that connects proves that it could reach
+   * this member if this member became the leader. A member is asked if `isAsked` returns true for
+   * its host, and if it hasn't connected already.
    *
-   * The request is an ordinary election connection. A member answers such a connection by
-   * connecting back only if the caller's id is smaller than its own. So we identify ourselves with
-   * a small id that no member uses.
+   * To ask, we open an ordinary election connection. The other member responds by connecting back,
+   * but only if the caller's id is smaller than its own. So we identify ourselves with a small id
+   * that no member uses.
    */
   askToCall(isAsked: (host: string) => boolean): void {
     const asId = this.#listed(0) === undefined ? 0 : UNUSED_ID
@@ -266,8 +267,8 @@ export class ElectionLinks {
       transport: this.#options.transport,
       onConnected: socket => {
         peer.attempt = undefined
-        // Drop this connection if the peer has connected to us since we started dialling. If we
-        // used this connection to ask the peer to connect back, the peer would replace the
+        // Drop this connection if the peer has connected to us since we started dialling. The peer
+        // could take our connection as a request to connect back, and would then replace the
         // connection that it has just opened.
         if (peer.connections !== connections) this.#end(this.#track(socket))
         else this.#opened(id, peer, candidates, socket)
@@ -381,8 +382,8 @@ export class ElectionLinks {
         if (opening === undefined) return
         limit.cancel()
         socket.stopReading(bytes.subarray(opening.length))
-        // Add the member to `callers` now instead of after SASL. An Apache member skips SASL when
-        // it connects to a non-voter, so it might never be added otherwise.
+        // Add the connecting member to `callers` now, without waiting for SASL to finish. An Apache
+        // member skips SASL when it connects to a non-voter, so that step might never finish.
         const caller = Number(opening.message.serverId)
         if (this.#listed(caller) !== undefined) this.callers.add(caller)
         socket.authenticateCaller(() => this.#introduced(socket, opening.message))
@@ -410,10 +411,10 @@ export class ElectionLinks {
       this.#establish(id, socket)
       return
     }
-    // A member with a smaller id is asking us to connect to it. We may already have opened a
-    // connection while its request was on the way. If so, keep that connection until the new one is
-    // ready. If we closed it now, the member would ask again. On a slow network, this could repeat
-    // without any vote getting through.
+    // A member with a smaller id is asking us to connect to it, so open a new connection. We may
+    // already have opened one while the request was on its way. If so, keep that earlier connection
+    // until the new one is ready, because closing it now would make the member ask again. On a slow
+    // network, that cycle could repeat without any vote getting through.
     const named = parseAddresses(address, socket.remoteAddress)
     this.#end(socket)
     this.#open(id, named)
@@ -425,9 +426,9 @@ export class ElectionLinks {
     peer.socket = socket
     peer.unreachedSinceMs = undefined
     peer.connections++
-    // Close the old connection at once if the peer opened the new one. If we opened the new one,
-    // wait a while, because the peer may not have switched to it yet and would be left without a
-    // connection.
+    // If the peer opened the new connection, close the old one at once. If we opened it, wait a
+    // while before closing the old one. The peer may not have switched to the new connection yet,
+    // and would be left without any.
     const isCaller = id < this.#options.me
     if (isCaller && former !== undefined) this.#destroyLater(former)
     else former?.destroy()

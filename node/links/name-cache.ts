@@ -42,8 +42,8 @@ export class NameCache {
 
   /**
    * Resolves a name. It fails only if no lookup of this name has ever succeeded. IPv4 addresses
-   * come first, as in Java. The first address is therefore the one that a member with this name
-   * listens on.
+   * come first, as in Java. A member resolves its own name in the same order, so the first address
+   * is the one that it listens on.
    */
   readonly resolve: Lookup = (name, done) => {
     const pending = this.#pending.get(name)

@@ -30,8 +30,8 @@ const ELECTION_WAIT_MS = 1000
 const ROLE_WAIT_MS = 4000
 /**
  * How long new client connections are kept waiting after the leader is lost. If a new leader has
- * been elected when this time is up, they wait for up to the same time again. Clients don't time
- * out during the wait, because they allow a second or more for a connection attempt.
+ * been elected by then, the wait is extended once by the same amount. Clients don't time out during
+ * the wait, because they allow a second or more for a connection attempt.
  */
 const CONNECT_WAIT_MS = 500
 /**
@@ -40,9 +40,9 @@ const CONNECT_WAIT_MS = 500
  */
 const LEASE_WAIT_TICKS = 0.25
 /**
- * How many ticks clients may stay connected after a learner's lease has ended, if its leader has
- * stopped sending pings. The learner then leaves that leader, so this wait allows time for an
- * election.
+ * How many ticks clients may stay connected after a learner's lease has ended, when the leader has
+ * stopped sending pings. The learner will give up on such a leader, so this wait is long enough for
+ * an election.
  */
 const SILENT_LEADER_WAIT_TICKS = 1.5
 
@@ -61,15 +61,15 @@ export interface ServiceEvents {
 type State =
   | 'serving'
   /**
-   * The role has ended, but the member still serves the clients that are already connected. It
-   * stops at the latest when it has been out of contact with its leader for syncLimit.
+   * The role has ended, but the member still serves the clients that are already connected. This
+   * state ends no later than syncLimit after the member's last contact with its leader.
    */
   | 'lingering'
   | 'suspended'
 
 /**
- * The names of the timers that `ClientService` runs. Each timer limits how long clients are kept
- * waiting, except for `leaseEnd` and `readOnly`.
+ * The names of the timers that `ClientService` runs. All of them except `leaseEnd` and `readOnly`
+ * limit how long clients are kept waiting.
  */
 type Wait = 'election' | 'role' | 'connect' | 'lease' | 'leaseEnd' | 'readOnly'
 
@@ -118,8 +118,8 @@ export class ClientService {
     if (this.#expectsQuickElection) this.#holdConnects()
     if (this.#state === 'serving' && this.#leases.isRunningOut) {
       // Keep serving the connected clients. A learner gives up on an unreachable leader before
-      // syncLimit has passed, which is too early to disconnect them. The network may recover, and
-      // there may not yet be another member that could serve them.
+      // syncLimit has passed, but it is too early to disconnect the clients at that point. The
+      // network may recover, and there may not yet be another member that could serve them.
       this.#state = 'lingering'
       this.#pipeline.isServing = false
     } else if (this.#state !== 'lingering') this.#suspend()
@@ -158,8 +158,9 @@ export class ClientService {
   }
 
   /**
-   * Handles a change of the lease. A learner gets its lease before its role is established. It must
-   * not serve clients that early, so the lease has no effect while the state is `suspended`.
+   * Handles a change of the member's lease, which permits it to serve clients. A learner gets its
+   * lease before its role is established, but must not serve clients that early. So the lease has
+   * no effect while the state is `suspended`.
    */
   onLeaseChange(): void {
     const { endMs, isGranted, serviceEndMs } = this.#leases
@@ -182,10 +183,12 @@ export class ClientService {
   }
 
   /**
-   * Whether this member has just lost a leader that was still sending it pings. If so, new clients
-   * are kept waiting for the election. Otherwise the member refuses them at once, so that they try
-   * another member. The value is false for a member that is starting, stopping or cut off, and for
-   * a leader that has lost its followers.
+   * Whether a quick election is likely, because this member has just lost a leader that was still
+   * sending it pings. If so, new clients are kept waiting until the election is over. Otherwise the
+   * member refuses them at once, so that they try another member.
+   *
+   * The value is false for a member that is starting, stopping or cut off from the others. It is
+   * also false for a leader that has lost its followers.
    */
   get #expectsQuickElection(): boolean {
     const { isServing, role } = this.#pipeline
@@ -231,9 +234,9 @@ export class ClientService {
   }
 
   /**
-   * Disconnects the clients that own ephemeral znodes, some time after the lease has ended. Each
-   * session first gets `renewalWaitMs`, in case the lease is renewed. Other clients don't need the
-   * lease, and are served until syncLimit has passed.
+   * Disconnects the clients that own ephemeral znodes, after the member's lease has ended. A client
+   * is disconnected only once `renewalWaitMs` has passed, because the lease may still be renewed.
+   * Other clients can be served without a lease, and stay connected until syncLimit has passed.
    */
   #disconnectOwners(endedAgoMs: number): void {
     this.#disconnect(NO_LEASE, ({ session }) => {

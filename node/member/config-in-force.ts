@@ -1,4 +1,7 @@
-/** Applies the parts of the ensemble's current configuration that affect a member's clients. */
+/**
+ * Updates `/zookeeper/config` and the limit on outstanding requests to match the ensemble's current
+ * configuration.
+ */
 import type { Clock } from '../../lib/base/ports.ts'
 import { type Membership, printMembership, votersOf } from '../../lib/wire/config-string.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -25,8 +28,8 @@ export function useConfig(pipeline: Pipeline, membership: Membership, isObserver
 }
 
 /**
- * Returns one member's share of the limit. Every voter forwards its clients' requests to the
- * leader, so the limit is divided among the followers.
+ * Returns one voter's share of `globalOutstandingLimit`. The limit is divided by the number of
+ * followers, because they all forward their clients' requests to the same leader.
  */
 function shareOf(limit: number, voters: number): number {
   return voters > 2 ? Math.max(1, Math.floor(limit / (voters - 1))) : limit

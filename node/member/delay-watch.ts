@@ -1,7 +1,9 @@
 /**
- * Reacts to the delays that the members have measured (decision 20). It logs lasting problems, and
- * hands over the leadership when another voter would be clearly faster. It also reports which
- * voters would be slow leaders. On a slow learner, it moves clients to other members.
+ * Reacts to the delays that the members have measured
+ * (docs/internals/decisions/0020-members-measure-their-delays.md). It logs lasting problems, and
+ * reports which voters would be slow leaders. If this member is the leader, it hands over when
+ * another voter would be clearly faster. If it is a slow learner, it moves its clients to other
+ * members.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
@@ -16,13 +18,13 @@ import type { Peer, PeerDescription } from '../zab/peer.ts'
 
 /**
  * After a leader has handed over because it was slow, it isn't chosen as a successor for this long.
- * The real cause may be the load, which would make any leader slow. Without this limit, the
- * leadership would then move back and forth.
+ * The real cause of the slowness may be a high load, under which any leader would be slow. Without
+ * this pause, the leadership would move back and forth.
  */
 const YIELDED_MS = 3_600_000
 /**
- * The time between two automatic hand-overs if the first one fails. Any extra time that the first
- * successor was given (`extraWaitMs`) is added to it.
+ * How long a slow leader waits before it retries an automatic hand-over that has failed. If the
+ * failed attempt gave the successor extra time (`extraWaitMs`), the leader waits that much longer.
  */
 const RETRY_MS = 2000
 /**
@@ -33,8 +35,8 @@ const SUCCESSOR_ROUND_TRIPS = 3
 const SUCCESSOR_WAIT_MOST_MS = 10_000
 
 /**
- * To estimate the longest pause of a process, we measure how late its timers fire on average, and
- * multiply that by this factor.
+ * A process's pauses are measured by how late its timers fire on average. During one write to the
+ * log, the process is assumed to pause for up to this many times that average.
  */
 const PAUSES_IN_WRITE = 4
 
@@ -105,9 +107,9 @@ export class DelayWatch {
   }
 
   /**
-   * Stops accepting the test connections with which other members check the quorum port. There are
-   * two reasons. This member needs the port if it becomes the leader. And an Apache learner that
-   * connects in order to join must not be mistaken for a test and disconnected.
+   * Stops listening on the quorum port for the connections with which other members test that port.
+   * If this member becomes the leader, it needs the port for its learners. Also, an Apache learner
+   * that connects in order to join must not be mistaken for a test and disconnected.
    */
   onRoleChange(): void {
     this.#options.network.answerChecks(false)
@@ -169,9 +171,10 @@ export class DelayWatch {
   }
 
   /**
-   * Logs when a problem with delays begins or ends. A problem is logged by the leader and by the
-   * member that it concerns. The exception is a link on which nothing arrives. Every member that
-   * notices such a link logs it, because the members at its two ends can't detect it.
+   * Logs the beginning and the end of each problem with delays. Normally only the leader and the
+   * affected member log a problem. But a link on which nothing arrives is logged by every member
+   * that notices it. The members at its two ends can't report it, because each just sees the other
+   * as down.
    */
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options

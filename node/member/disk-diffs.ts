@@ -40,9 +40,9 @@ export class DiskDiffs {
   readonly #timers: Timers
   readonly #feeds = new Map<LinkId, OpenFeed>()
   /**
-   * The transaction log is damaged or has a gap right after this zxid. A learner whose history ends
-   * at or before this zxid can't be caught up from the log, because the read would fail at that
-   * point.
+   * The zxid right after which the transaction log was found to be damaged or to have a gap. The
+   * log can't be used to catch up a learner whose history ends at or before this zxid, because
+   * reading would fail there.
    */
   #brokenAfter: Zxid = NO_ZXID
 

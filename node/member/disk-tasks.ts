@@ -82,8 +82,8 @@ interface DiskState {
 }
 
 /**
- * An entry that has become durable, and the link to the leader that is waiting for the
- * acknowledgement.
+ * An acknowledgement that is due. It names a log entry that has become durable, and the link to the
+ * leader that is waiting for it.
  */
 export interface Ack {
   readonly zxid: Zxid
@@ -92,12 +92,15 @@ export interface Ack {
   readonly isRun: boolean
 }
 
-/** How many entries of a synchronisation are appended in one turn of the event loop. */
+/**
+ * A long history from the leader is appended to the log in slices. This is the most entries that
+ * are appended in one turn of the event loop.
+ */
 const APPEND_SLICE_COUNT = 2000
 /**
- * A tree smaller than this stays in memory while a snapshot is being received. Freeing such a tree
- * gains little, and it would have to be reloaded from disk if the transfer failed. If `bufferBytes`
- * is smaller than this value, `bufferBytes` is used as the limit instead.
+ * While a snapshot is being received, the member keeps its current tree in memory if that tree is
+ * smaller than this. Freeing a small tree gains little, and the tree would have to be reloaded from
+ * disk if the transfer failed. The option `bufferBytes` lowers this limit if it is smaller.
  */
 const SMALL_TREE_BYTES: number = 8 << 20
 
@@ -219,8 +222,8 @@ export class DiskTasks {
         this.#options.events.notTruncated(token)
         return
       }
-      // These steps put a leader's complete history on disk, so the disk no longer counts as
-      // incomplete.
+      // After these steps, the disk holds a leader's complete history. So remove the marker file
+      // `incomplete`, which says that the log has lost transactions.
       if (steps.some(({ step }) => SYNCHRONISED_STEPS.has(step))) await this.#records.complete()
       this.#options.events.persisted(token, thenSend)
     })
@@ -296,9 +299,9 @@ export class DiskTasks {
 
   /**
    * Replaces everything on disk with another history. The caller must end the member's role in the
-   * same turn of the event loop, because `settle` loads the new history before the next role
-   * begins. The files acceptedEpoch and currentEpoch are written first, so that the history on disk
-   * never has a later epoch than they do.
+   * same turn of the event loop. Ending the role runs `settle`, which loads the new history into
+   * memory before the next role begins. The files acceptedEpoch and currentEpoch are written first,
+   * so that the history on disk never has a later epoch than they do.
    */
   replace(database: Database): Promise<void> {
     const epoch = epochOf(database.lastZxid)

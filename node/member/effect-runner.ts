@@ -50,7 +50,10 @@ export class EffectRunner {
   readonly #options: EffectOptions
   readonly #events: EffectEvents
   readonly #alarms = new Map<AlarmName, Alarm>()
-  /** Whether a transaction was committed in the current `Pipeline.turn`. */
+  /**
+   * Whether a transaction has been committed while handling the current I/O event
+   * (`Pipeline.turn`).
+   */
   #hasCommitted = false
   #configWritten: Promise<void> = Promise.resolve()
   #isExact = true
@@ -67,8 +70,8 @@ export class EffectRunner {
   }
 
   /**
-   * Whether the tree matches its zxid exactly. While the member is still being synchronised, the
-   * tree may contain changes that are newer than that zxid.
+   * Whether the tree is exactly the state at its last zxid. While the member is still being
+   * synchronised, the tree may contain changes that are newer than that zxid.
    */
   get isExact(): boolean {
     return this.#isExact

@@ -1,4 +1,7 @@
-/** What `Ensemble` shares with the classes that produce its inputs and execute its effects. */
+/**
+ * The objects that the class `Ensemble` shares with its helper classes. Those classes produce the
+ * inputs for consensus, and execute the effects that consensus returns.
+ */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Measurements } from '../delays/measurements.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'

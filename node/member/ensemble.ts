@@ -86,7 +86,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
 
   /**
    * The option `state` is deliberately not stored in a field. It holds up to 64 MB of recent
-   * transactions, which would then stay in memory.
+   * transactions, and a field would keep them in memory.
    */
   constructor({ state, ...options }: EnsembleOptions) {
     this.#options = options
@@ -223,10 +223,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Leaves the ensemble because the disk is full. The member's current role can't end until all
-   * writes to the transaction log are durable. So the member can't take a new role until there is
-   * space again. That may take hours, so we disconnect its clients, and they look for another
-   * member.
+   * Leaves the ensemble because the disk is full. The member can take a new role only when its
+   * pending writes to the transaction log are durable, and those writes need free space. The wait
+   * may take hours. So the member disconnects its clients, which then look for another member.
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
@@ -318,10 +317,10 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     const synced = learners.filter(learner => learner.isSynced).map(learner => learner.id)
     return {
       committed: committedConfig,
-      // If a reconfig is still in the input queue, treat it as the last seen configuration,
-      // although the consensus state machine doesn't know of it yet. A reconfig can be in the queue
-      // because waiting requests may be resumed while a step of the state machine is being carried
-      // out. Their proposals are queued until that step is over.
+      // A reconfig may still be waiting in the input queue, unknown to the consensus state machine.
+      // If so, treat its configuration as the last seen one. This can happen when a waiting client
+      // request resumes while the state machine is busy with another input. The request's proposal
+      // is then queued until that input has been handled.
       lastSeen: this.#inputs.config ?? lastSeenConfig,
       synced: new Set([id, ...synced]),
     }
@@ -404,9 +403,9 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   /**
-   * Makes sure that queued client writes are passed to the consensus state machine. If a
-   * `Pipeline.turn` (the work for one I/O event) is in progress, nothing needs to be done. The
-   * `flush` at the end of that turn passes on all queued writes in one step.
+   * Makes sure that queued client writes are passed to the consensus state machine. Nothing needs
+   * to be done while the pipeline is handling an I/O event (`Pipeline.turn`). When the pipeline has
+   * finished with the event, it calls `flush`, which passes on all queued writes together.
    */
   #takeWithTurn(): void {
     if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)

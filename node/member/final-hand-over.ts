@@ -14,9 +14,9 @@ const SUCCESSOR_MAX_MS = 3000
  */
 const TOTAL_MAX_MS = 5500
 /**
- * The minimum time for which a stopping leader keeps running if one of its followers runs Apache.
- * An Apache member finds the new leader by asking the other members, and joins only if a quorum
- * names that leader. So the former leader must still be there to answer.
+ * If any follower runs Apache, a stopping leader keeps running for at least this long. An Apache
+ * member asks the other members who the new leader is, and joins that leader only if a quorum gives
+ * the same answer. So it may need the former leader's answer.
  */
 const APACHE_JOINS_MS = 2000
 
@@ -54,14 +54,14 @@ export class FinalHandOver {
     const tookMs = nowMs - this.#startedMs
     if (role === 'following' || role === 'observing') {
       this.#hadSuccessor = true
-      // The other voters learned of the new leader later than this member did. Until they follow
-      // it, the new leader may need this member for its quorum. So don't stop at once. If it took
-      // one second to join the new leader, for example, keep running for one more second.
+      // Don't stop as soon as this member follows the new leader. The other voters learned of that
+      // leader later, and until they follow it, it may need this member for its quorum. So keep
+      // running for as long again as it took to join the new leader.
       if (isServing) this.#endsAfterMs = Math.min(this.#endsAfterMs, 2 * tookMs)
       return tookMs >= Math.max(this.#leastMs, this.#endsAfterMs)
     }
-    // This member was following its successor, but no longer is. Don't wait for another leader,
-    // because none will come if all members are shutting down at once.
+    // This member had joined the new leader, but has lost it again. Don't wait for yet another
+    // leader. If all members are shutting down at once, none would come.
     if (this.#hadSuccessor) return true
     if (role === 'leading' && !this.#ensemble.isQuorumWithoutThis) return true
     if (tookMs < SUCCESSOR_MAX_MS) return false

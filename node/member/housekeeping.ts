@@ -29,7 +29,10 @@ interface HousekeepingPorts {
  */
 const CHECK_MS = 500
 const SET_ASIDE_CHECK_MS = 5000
-/** How often a member that is waiting for disk space repeats the warning that it doesn't serve. */
+/**
+ * A member that is waiting for disk space warns that it isn't serving. This is the interval between
+ * those warnings.
+ */
 const FULL_AGAIN_MS = 30_000
 /**
  * How long a leader without disk space waits before it hands over the leadership a second time. The
@@ -72,8 +75,8 @@ interface Lead {
   readonly isLooking: () => boolean
   readonly writer: StallWatchOptions['writer']
   /**
-   * Returns how many milliseconds of a transaction log write may be due to pauses of the process,
-   * rather than to a slow disk.
+   * A write to the transaction log may seem slow only because the whole process was paused. Returns
+   * the number of milliseconds that such pauses can explain.
    */
   readonly excusedWriteMs?: () => number
 }
@@ -222,10 +225,10 @@ export class Housekeeping {
 
   /**
    * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because the
-   * other voters can commit without it. It hands over the leadership only when the disk seems to
-   * have failed for good, because a hand-over disconnects its clients. The leader hands over
-   * earlier if its buffer of unwritten transactions is filling up. With a full buffer, it would
-   * stop reading from its followers.
+   * other voters can commit without it. A hand-over disconnects clients, so the leader normally
+   * hands over only when its disk seems to have failed for good. It hands over earlier if its
+   * buffer of unwritten transactions is filling up, because a full buffer would make it stop
+   * reading from its followers.
    */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
@@ -352,8 +355,8 @@ function closeIdle(pipeline: Pipeline): void {
       const limitMs = isFresh
         ? config.client.sessionlessTimeoutMs
         : (connection.session?.timeoutMs ?? Number.POSITIVE_INFINITY) + config.tickTimeMs
-      // During back-pressure no data is read from the client. `Connection.keepSession` updates
-      // `touchedAtMs` instead, so that the connection doesn't look idle.
+      // During back-pressure no data is read from the client, so `heardAtMs` doesn't advance. To
+      // keep such a connection from looking idle, `Connection.keepSession` updates `touchedAtMs`.
       if (nowMs - Math.max(connection.heardAtMs, connection.touchedAtMs) <= limitMs) continue
       if (isFresh) pipeline.metrics.sessionless_connections_expired.value++
       connection.close(NO_DATA)

@@ -12,9 +12,9 @@ import type { Entry, Input, LinkId } from '../zab/inputs.ts'
 export class InputQueue {
   readonly #inputs = new Ring<Input>()
   /**
-   * If the newest queued input can still take more items, one of these fields refers to its list of
-   * items. `#proposed` is for log entries, and `#forwarded` is for packets with forwarded requests.
-   * Otherwise both are undefined.
+   * These two fields let new items be merged into the newest queued input. `#proposed` is that
+   * input's list of log entries, and `#forwarded` is its list of packets with forwarded requests.
+   * At most one of the fields is set. Both are undefined if the input can't take more items.
    */
   #proposed: Entry[] | undefined = undefined
   #forwarded: QuorumPacket[] | undefined = undefined

@@ -38,7 +38,7 @@ interface LeasesOptions {
   readonly nowMs: () => number
   readonly pipeline: () => Pick<Pipeline, 'config' | 'database' | 'sentToLeader' | 'sessions'>
   readonly send: (link: LinkId, notice: QuorumPacket) => void
-  /** Called when `endMs` has changed. */
+  /** Called when the end of this member's lease (`Leases.endMs`) has changed. */
   readonly onChange: () => void
 }
 
@@ -92,8 +92,9 @@ export class Leases {
   }
 
   /**
-   * The time until which this member may serve clients that own no ephemeral znodes. The length of
-   * a lease is capped, so with a large syncLimit this time is later than `endMs`.
+   * The time until which this member may serve clients that own no ephemeral znodes. This time
+   * depends on syncLimit. So does `endMs`, but only up to the maximum length of a lease. With a
+   * large syncLimit, this time is therefore later than `endMs`.
    */
   get serviceEndMs(): number {
     return this.#endMs + Math.max(0, this.#serviceMs - this.#leaseMs)
@@ -165,10 +166,11 @@ export class Leases {
   }
 
   /**
-   * Records that a member has sent a vote. This only matters for an observer without a `server.N`
-   * line. Before such an observer joins, it looks for the leader by sending votes to a quorum of
-   * voters. Those voters then know that the observer may soon hold a lease. So they don't depend on
-   * the leader to tell them, which it can't do if it crashes.
+   * Records that a member has sent a vote. This matters only if the sender is an observer without a
+   * `server.N` line. Before such an observer joins, it looks for the leader by sending votes to a
+   * quorum of voters. From the vote, each of those voters learns that the observer may soon hold a
+   * lease. The voters can't rely on the leader for this information, because the leader may crash
+   * before passing it on.
    */
   onVote(from: PeerId): void {
     if (this.#listed.has(from)) return
@@ -257,9 +259,9 @@ export class Leases {
     if (this.#role === 'looking' || grantor?.readsNotices !== true) return
     const { nowMs, pipeline, send } = this.#options
     const { sentToLeader, sessions } = pipeline()
-    // Report all connected sessions as active. Their clients stay connected while this member
-    // changes its role. They may also still get a reply before the member has finished handling the
-    // current I/O event (`Pipeline.turn`).
+    // Report all connected sessions as active, because their clients stay connected while this
+    // member changes its role. Those clients may even get another reply after this report, while
+    // the member finishes handling the current I/O event (`Pipeline.turn`).
     for (const { session } of sessions.attached.values()) {
       if (session?.isLocal === false && !session.isTouched) sentToLeader.touch(session)
     }
@@ -283,9 +285,10 @@ export class Leases {
   onLinkDown(link: LinkId): void {
     const { nowMs, zab } = this.#options
     const learner = this.#learners.get(link)
-    // An Apache member can't tell the leader that it has stopped serving. But it disconnects its
-    // clients when its link to the leader closes. So if it has reported within the last tick,
-    // assume that it has noticed the closed link too, and no longer serves clients.
+    // An Apache learner can't tell the leader that it has stopped serving. But it disconnects its
+    // clients when its link to the leader closes. If the learner has reported its sessions within
+    // the last tick, it was responsive a moment ago. So assume that it has noticed the closed link
+    // too, and no longer serves clients.
     const hasLeft = learner?.takesLease === false && nowMs() - learner.reportedToMs < zab.tickTimeMs
     this.#forget(link, !hasLeft)
   }
@@ -297,9 +300,10 @@ export class Leases {
    */
   mayExpire(session: Session, nowMs: number): boolean {
     const silentToMs = session.heardAtMs + provenSilenceMs(session.timeoutMs)
-    // At `silentToMs`, the client had been silent for long enough. Expire its session only if a
-    // quorum still followed this leader at that time or later. Otherwise this leader may be cut
-    // off, and the client may have moved its session to a new leader.
+    // `silentToMs` is the time at which the client's silence became long enough to allow an expiry.
+    // Expire the session only if a quorum still followed this leader at that time or later.
+    // Otherwise this leader may be cut off, and the client may have moved its session to a new
+    // leader.
     if (this.#leading === undefined || this.#endMs - this.#leaseMs < silentToMs) return false
     if (!this.#options.pipeline().config.sessions.hasLockGuarantee) return true
     return !this.#leading.mayBeServed(session, nowMs)
@@ -323,9 +327,9 @@ export class Leases {
     } else if (othersMs !== undefined && longestMs !== undefined) {
       this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs)
     } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
-      // A leader that runs zkcluster 0.2 grants longer leases than this version does. After an
-      // upgrade and a restart, that leader won't remember those leases. So this member remembers
-      // how long they may last.
+      // A leader that runs zkcluster 0.2 grants longer leases than this version does. If that
+      // leader is upgraded and restarted, it won't remember the leases that it has granted. So this
+      // member remembers how long those leases may last.
       this.#memory.unlistedUntil(nowMs + this.#leaseMs)
     }
     this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
@@ -358,8 +362,8 @@ export class Leases {
     const nowMs = this.#options.nowMs()
     const granted = lost.lasting(nowMs)
     this.#leading = undefined
-    // The epoch is unknown if this member became leader and lost that role within one step of the
-    // consensus code. There is nothing to record in that case.
+    // The epoch is unknown if this member gained and lost the leadership while the consensus code
+    // was handling a single input. There is nothing to record in that case.
     if (epoch < 0) return
     this.#memory.inform(epoch, this.#announceLongest(undefined, nowMs), earlier.endMs)
     this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
@@ -367,8 +371,8 @@ export class Leases {
 
   #admit(link: LinkId, learner: LearnerLease, nowMs: number): void {
     const id = this.#options.peer.describe().learners.find(each => each.link === link)?.id
-    // The consensus code has already forgotten the learner if this member's role ended in the same
-    // step that sent UPTODATE.
+    // The consensus code may have sent UPTODATE and ended this member's role while handling a
+    // single input. In that case, it has already forgotten the learner.
     if (id === undefined) return
     learner.upToDateSent(id, nowMs)
     if (this.#role === 'leading') this.established()
@@ -379,7 +383,7 @@ export class Leases {
 
   /**
    * Tells the leader that a new observer has connected to this observer master. The leader must
-   * know about the observer before the leader confirms any of the observer's sessions.
+   * learn of the observer before it tells that observer that any session is still alive.
    */
   #reportObserver(observer: LearnerLease): void {
     const { introduction, member } = observer
@@ -408,9 +412,10 @@ export class Leases {
       return withNotes(sent, { 'lease-end': endMs })
     }
     const longestMs = this.#announceLongest(member, nowMs)
-    // `other-leases` must also cover members without a `server.N` line. If one of them may hold a
-    // lease now, allow for a lease of full length, because the answer to this ping may let the
-    // leader renew that lease.
+    // The field `other-leases` tells the learner how long other members' leases may last. That
+    // includes members without a `server.N` line. If such a member may hold a lease now, assume
+    // that the lease has its full length. The learner's answer to this ping may allow the leader to
+    // renew that lease.
     const unlistedMs = this.#memory.unlistedEndMs > nowMs ? longestMs : 0
     return withNotes(sent, {
       'lease-end': endMs,
@@ -442,9 +447,9 @@ export class Leases {
     const learner = this.#learners.get(link)
     this.#learners.delete(link)
     if (learner?.member === undefined) return
-    // A learner counts as lost if it may still be serving clients without a link. That never
-    // applies to an archiver, which has neither a lease nor a `server.N` line. If an archiver
-    // counted as lost, leaders would wait for the end of a lease that it never had.
+    // A learner counts as lost if it may still be serving clients although its link has ended. An
+    // archiver never counts as lost. It has neither a lease nor a `server.N` line, and leaders must
+    // not wait for the end of a lease that it never had.
     const isLost = mayStillServe && (learner.takesLease || this.#listed.has(learner.member))
     if (isLost) this.#observers.lose(learner)
     else this.#observers.remove(learner)
@@ -452,9 +457,9 @@ export class Leases {
   }
 
   /**
-   * Renews the leader's own lease. The lease counts from the last time at which a quorum is known
-   * to have followed this leader. No other leader can have been elected before that time, because
-   * it would have needed a voter from that quorum.
+   * Renews the leader's own lease. The lease starts at the latest time at which a quorum is known
+   * to have followed this leader. No newer leader can have been elected before that time, because
+   * its election would have needed at least one voter from that quorum.
    */
   #renewByQuorum(): void {
     const { nowMs, peer, zab } = this.#options

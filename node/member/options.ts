@@ -102,8 +102,9 @@ export function recoveryOptions(
     clock: ports.clock,
     log: ports.log,
     newDatabase: () => newDatabase(config, seed, ports.crc32),
-    // Write the configuration into `/zookeeper/config` of a new database. If an Apache server later
-    // starts on this directory, it serves that znode unchanged from the snapshot.
+    // Write the configuration into `/zookeeper/config` of a new database, so that it is in the
+    // first snapshot. This is for an Apache server that may later start on this directory, because
+    // Apache serves that znode as it finds it in the snapshot.
     onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
     // A standalone server always accepts an empty directory, because there is no other member that
@@ -170,8 +171,8 @@ function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): number {
 
 /**
  * Returns a random ensemble id of 62 bits, with the two lowest bits set. The lowest bit marks an id
- * as final, meaning that no later leader may choose another one. The second-lowest bit keeps the id
- * from becoming 0 if that mark is cleared.
+ * as final, meaning that no later leader may choose another id. The second-lowest bit is set so
+ * that the id is never 0, even when the lowest bit is cleared.
  */
 export function freshId(random: Random): bigint {
   const half = 2 ** 31

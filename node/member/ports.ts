@@ -11,7 +11,10 @@ import type { Database } from '../tree/database.ts'
 import type { Call } from '../zab/effects.ts'
 import type { Entry, LinkId } from '../zab/inputs.ts'
 
-/** Events for the member. They are never delivered synchronously from within a call. */
+/**
+ * The events that the network reports to the member. An event is never delivered synchronously
+ * while the member is calling a method of the network.
+ */
 export interface NetworkEvents {
   /**
    * Called when a message arrives on an election connection. `content` is the payload of its frame.
@@ -37,8 +40,8 @@ export interface NetworkEvents {
 }
 
 /**
- * The reason that `onLinkDown` reports when a link was closed because more than `backlogBytes`
- * piled up in its queue while a snapshot was being sent.
+ * A reason that `onLinkDown` can report. It means that the link was closed while a snapshot was
+ * being sent, because its send queue grew beyond `backlogBytes`.
  */
 export const BACKLOG_FULL = 'clients write too much while the learner catches up'
 

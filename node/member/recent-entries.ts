@@ -37,7 +37,8 @@ export class RecentEntries {
   /**
    * Returns the entries for `DurableState.recent`, together with `base`, the zxid before the first
    * entry. `base` is later looked up in the transaction log, so it must be the zxid of a real
-   * transaction. The first entry's zxid minus 1 isn't one if that entry begins an epoch.
+   * transaction. Subtracting 1 from the first entry's zxid wouldn't give such a zxid if that entry
+   * begins an epoch.
    */
   of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {
     const [first] = this.#entries

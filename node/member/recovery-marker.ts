@@ -25,8 +25,8 @@ export function parseVoters(text: string): readonly PeerId[] | undefined {
 /**
  * Starts the member, and runs a recovery if the file `recover` exists. The file is read before the
  * member starts. Otherwise the member might first sync with a leader, and the recovery would keep
- * the leader's data instead of the member's own. The file triggers only one recovery, and has no
- * effect on later starts.
+ * the leader's data instead of the member's own. The file is removed after the recovery, so it has
+ * no effect on later starts.
  */
 export async function startOrRecover(
   ensemble: Recoverable,
@@ -36,15 +36,16 @@ export async function startOrRecover(
   const file = `${dataDir}/${RECOVER_MARKER}`
   const content = await readText(disk, file, FILE_MAX_BYTES)
   if (content === undefined) return await ensemble.start()
-  // Keep only ASCII, which also handles UTF-16 and a byte order mark.
+  // Drop zero bytes and everything outside ASCII. That way, the file may also be in UTF-16, or
+  // begin with a byte order mark.
   const text = content.replace(/[^\t-~]/g, '').trim()
   const voters = parseVoters(text)
   const refusal =
     text !== '' && voters === undefined
       ? 'expected an empty file, or the ids of the voters: 1,2'
       : ensemble.admin.recoveryRefusal(voters)
-  // Refuse to start, because without the recovery the member might replace the data that the
-  // administrator wants to keep.
+  // If the recovery isn't possible, refuse to start. Without the recovery, the member might replace
+  // the data that the administrator wants to keep.
   if (refusal !== undefined) throw new StorageError('corrupt', file, undefined, refusal)
   await ensemble.start()
   await ensemble.admin.recover(voters)

@@ -1,9 +1,9 @@
 /**
  * Closes the sessions that are stored in a restored backup or a copied data directory. The clients
- * of these sessions belong to the original ensemble, or have seen writes that the backup lacks. If
+ * of these sessions either use the original ensemble, or have seen writes that the backup lacks. If
  * the sessions survived, those clients would act as if they still held their locks. So the first
- * leader closes all of these sessions. All sessions are also closed after a recovery that may have
- * dropped writes.
+ * leader after the restore closes all of these sessions. A leader also closes all sessions after a
+ * recovery that may have dropped writes.
  */
 import { epochOf, type SessionId } from '../../lib/wire/ids.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -20,7 +20,10 @@ import type { Database } from '../tree/database.ts'
  */
 export const RESTORED_EPOCH_FILE = 'restoredEpoch'
 
-/** Reads which sessions must be closed, when the process starts. Rejects with StorageError. */
+/**
+ * Returns the sessions that must be closed because the data comes from a restore. It is called when
+ * the process starts. Rejects with StorageError.
+ */
 export async function readRestoredSessions(
   disk: Disk,
   dir: string,

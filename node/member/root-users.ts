@@ -10,9 +10,9 @@ const PATHS: readonly string[] = ['/', '/zookeeper', '/zookeeper/quota']
 
 /**
  * Restricts the znodes in `PATHS` to the users in `sasl.rootUsers`. A leader or standalone server
- * calls this before it grants any session. It changes only znodes whose ACL has never been set, so
- * if a leader fails halfway, the next leader finishes the job. A tree that clients have already
- * used isn't changed.
+ * calls this before it grants any session. Only znodes whose ACL has never been set are changed. So
+ * if a leader fails halfway, the next leader finishes the job. Nothing is changed if clients have
+ * already created znodes under the root.
  */
 export function giveRootToUsers(pipeline: Pipeline): void {
   const users = pipeline.config.auth.sasl.rootUsers

@@ -32,13 +32,14 @@ interface SharedResourcesOptions {
 export class SharedResources implements SnapshotTurn {
   readonly #options: SharedResourcesOptions
   #role: PeerDescription['role'] = 'looking'
-  /** The notes of the newest ping on each link. */
+  /** The extra fields ("notes") of the newest ping that was received on each link. */
   readonly #heard = new Map<LinkId, PingNotes>()
   /** The voters' tree size limits that were last sent to each learner. */
   readonly #sentLimits = new Map<LinkId, TreeLimits>()
   /**
-   * On the leader, the queue of members that are writing a snapshot or waiting to write one, oldest
-   * first. Each value is the member's request number (see `#ticket`).
+   * On the leader, the queue of members that are writing a large snapshot or waiting for permission
+   * to write one, oldest first. It maps each member's link to the number that identifies the
+   * member's request for permission (see `#ticket`).
    */
   readonly #tickets = new Map<LinkId, number>()
   /**
@@ -72,9 +73,10 @@ export class SharedResources implements SnapshotTurn {
     this.#heard.set(link, notes)
     if (this.#role !== 'leading') return
     const { 'tree-room': capacity, 'snapshot-ticket': ticket = 0 } = notes
-    // An Apache learner echoes the extra fields of the leader's ping, so we recognise it by the
-    // field `tree-limit` in its first answer. It may have replaced a zkcluster member with the same
-    // id. So we must forget any tree size limit that is stored for that id.
+    // Only a leader sends the field `tree-limit`, but an Apache learner echoes the extra fields of
+    // the leader's ping. So this field in a learner's first answer shows that it runs Apache. It
+    // may have replaced a zkcluster member with the same id, so forget any tree size limit that is
+    // stored for that id.
     const isApache = before === undefined && notes['tree-limit'] !== undefined
     if (isApache || (capacity !== undefined && capacity !== before?.['tree-room'])) {
       const learner = this.#options.describe().learners.find(each => each.link === link)
@@ -91,10 +93,10 @@ export class SharedResources implements SnapshotTurn {
   }
 
   /**
-   * Called when sending a snapshot to a learner has taken so long that too many new writes are
-   * queued for that learner. If the learner is a voter, client writes are throttled during the next
-   * attempt to send the snapshot, and the result is true. Writes aren't throttled for an observer,
-   * because an observer on a slow link must not slow the ensemble down.
+   * Called when too many new writes have queued up for a learner while a snapshot was being sent to
+   * it. If the learner is a voter, this method throttles client writes for the next attempt to send
+   * the snapshot, and returns true. It doesn't throttle them for an observer, because an observer
+   * on a slow link must not slow the ensemble down.
    */
   onBacklogFull(link: LinkId, backlogBytes: number): boolean {
     const { committedConfig, learners } = this.#options.describe()
@@ -127,9 +129,9 @@ export class SharedResources implements SnapshotTurn {
     limits.set(me, tree().ownBytes)
     const { all } = limits
     const { bytesPerSecond } = this.#options.pace()
-    // Send the voters' tree size limits only if the learner doesn't know them yet. They count as
-    // known only after the learner has answered a ping, because a learner ignores the extra fields
-    // in pings while it is being synchronised.
+    // Send the voters' tree size limits only if the learner doesn't have them yet. A learner
+    // ignores the extra fields in pings while it is being synchronised. So the limits count as
+    // received only if they were sent after the learner had answered a ping.
     const isKnown = this.#sentLimits.get(link) === all
     if (this.#heard.has(link)) this.#sentLimits.set(link, all)
     return {

@@ -9,8 +9,9 @@ import type { DataDirs } from '../storage/file-names.ts'
 import { ballastBytes, snapshotReserve, type VolumeSpace, writeReserve } from '../storage/space.ts'
 
 /**
- * Writes are accepted again only when the free space reaches this multiple of the reserve. The gap
- * keeps the member from switching back and forth while the free space hovers around the reserve.
+ * The member refuses writes when the free space falls below `writeReserve`. It accepts them again
+ * only when the free space reaches this multiple of `writeReserve`. The two different thresholds
+ * keep the member from switching back and forth.
  */
 const RECOVERED_FACTOR = 1.5
 
@@ -30,8 +31,8 @@ export interface SpaceWatchOptions {
   readonly onChange: () => void
   /**
    * Whether other voters can serve while this member can't write its transaction log. If so, this
-   * member needs no ballast file. That file occupies disk space, so that deleting it frees space in
-   * an emergency.
+   * member needs no ballast file. A ballast file only takes up disk space, and is deleted in an
+   * emergency to free that space.
    */
   readonly hasOthers: () => boolean
 }

@@ -21,8 +21,8 @@ export interface StallWatchOptions {
   /** A write that takes longer than this counts as stalled. */
   readonly thresholdMs: number
   /**
-   * Returns how much of a write's duration may be due to pauses of the process. That time doesn't
-   * count towards the threshold.
+   * Returns how much of a write's duration may be due to pauses of the process rather than to the
+   * disk. That time doesn't count towards `thresholdMs`.
    */
   readonly excusedMs?: () => number
 }
@@ -37,10 +37,10 @@ export class StallWatch {
    */
   #warnedAtMs: number | undefined = undefined
   /**
-   * How long this member's log write has been stuck while the ensemble has committed newer
-   * transactions without it. A leader uses this value to decide whether to hand over. The value
-   * stays low if the other voters' disks are just as slow, and another leader would then be no
-   * better.
+   * How long this member's log write has been stuck while the other voters have committed newer
+   * transactions. A leader uses this value to decide whether to hand over. If the other voters'
+   * disks are just as slow, they commit nothing and the value stays low. A hand-over wouldn't help
+   * in that case.
    */
   overtakenMs = 0
 
@@ -59,9 +59,9 @@ export class StallWatch {
   }
 
   /**
-   * Updates `overtakenMs`, and logs a warning if the current write has stalled. Call this every
-   * `intervalMs`. The method adds `intervalMs` to `overtakenMs` instead of reading the clock, so
-   * that a pause of the process isn't counted.
+   * Logs a warning if the current write has stalled, and updates `overtakenMs`. Call this every
+   * `intervalMs`. Each call counts as exactly `intervalMs`, regardless of the clock, so that a
+   * pause of the whole process doesn't increase `overtakenMs`.
    */
   check(intervalMs: number): void {
     const { log, dir, writer, committed } = this.#options

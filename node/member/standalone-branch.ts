@@ -59,9 +59,9 @@ export async function openStandaloneDisk(
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)
   await writeEpoch(disk, dir, EPOCH_FILES.current, epoch)
   log.info('the data of an ensemble member continues standalone', { zxid: hex(lastZxid), epoch })
-  // The ensemble may later begin an epoch with the same number as ours. So record our first
-  // transaction in the file `lineage`, which lists the recent epochs. The two histories can then be
-  // told apart even after that transaction has been purged from the log.
+  // The ensemble may later begin an epoch with the same number as ours. To tell the two epochs
+  // apart, we need their first transactions. So record ours in the file `lineage`, which lists the
+  // recent epochs. The record stays there even after the transaction has been purged from the log.
   const onFirst = (txn: Txn): void => {
     const writer = new Writer()
     writeTxn(writer, txn)

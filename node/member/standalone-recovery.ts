@@ -34,8 +34,8 @@ export async function recoverStandalone(
     log.warn('the loss of the transaction log is accepted', { loss })
   }
   const recovered = await recover(options)
-  // Raise a negative zxid to `NO_ZXID`. `recover` returns -1 for an empty directory if
-  // db.autocreate is false.
+  // `recover` returns the zxid -1 if the directory is empty and db.autocreate is false. Treat that
+  // as `NO_ZXID`.
   const last = recovered.lastZxid > NO_ZXID ? recovered.lastZxid : NO_ZXID
   if (loss === undefined && acknowledged > last) {
     log.warn('acknowledged writes are dropped, because the transaction log no longer has them', {

@@ -1,7 +1,7 @@
 /**
- * How large a tree each voter can hold. Every member keeps these limits across roles and restarts.
- * Otherwise a new leader wouldn't know the limit of a voter that is down, and could let the tree
- * grow too large for that voter to start again.
+ * Tracks the largest tree that each voter can hold. Every member remembers these limits across role
+ * changes and restarts. Otherwise a new leader wouldn't know the limit of a voter that is down. The
+ * tree could then grow so large that this voter can't start again.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { VoterLimit } from '../pipeline/memory/tree-limit.ts'

@@ -37,8 +37,8 @@ export function attach(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // Close the session's old connection before adding the session here. A learner forgets a session
-  // when its last connection closes, so the opposite order would remove the session again.
+  // Close the session's old connection first, and add the session afterwards. A learner forgets a
+  // session when the session's last connection closes, so closing later would undo the `add`.
   pipeline.sessions.attached.get(id)?.close('its session was attached by another connection')
   const session = pipeline.sessions.global.add(id, timeoutMs, pipeline.time.nowMs)
   if (session.isClosing) connection.close('its session ended while it was being made')

@@ -50,9 +50,9 @@ export function deliver(pipeline: Pipeline, upTo: Zxid): void {
  * that aren't committed yet. `isCommitted` is then false.
  */
 export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
-  // A re-elected leader may still have to apply its own proposals from its former epoch. No client
-  // waits for those proposals any more (`isAbandoned`), so they are treated like transactions from
-  // another member.
+  // A leader that was re-elected may still have to apply proposals that it made in its previous
+  // epoch. No client is waiting for those proposals any more (`isAbandoned`), so treat them like
+  // transactions from another member.
   if (entry instanceof WriteRequest && !entry.isAbandoned) {
     commitOwn(pipeline, entry)
   } else {
@@ -83,8 +83,8 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   settleSession(pipeline, txn, connection)
   if (answers) answer(pipeline, connection, request, txn)
   // Free the parts of the request that are no longer needed. The consensus code keeps this request
-  // in order to send it to learners. Its memory limit counts only the log entry, so the other parts
-  // would be unaccounted for.
+  // so that it can send the transaction to learners. But that code counts only the log entry
+  // towards its memory limit, so nothing would limit the memory of the other parts.
   request.frame = undefined
   if (request.sizeBytes > UNWEIGHED_BYTES) request.dropParsed()
 }
@@ -103,9 +103,9 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
   // If the leader has refused a write because its disk is full, this member refuses writes itself
-  // for a while. The leader sends the same error if it is short of memory, but it then still
-  // accepts some writes. So rule out that cause: the write must be small, and the tree must not be
-  // nearly full.
+  // for a while. But a leader that is short of memory sends the same error, and still accepts some
+  // writes. So conclude that the disk is full only if the write was small and the tree isn't near
+  // its memory limit.
   const isSmall = found !== undefined && found.request.heavy === undefined
   if (isRefused && isSmall && !pipeline.memory.tree.isNearlyFull) {
     pipeline.limits.refusedByLeader(pipeline.time.nowMs)
@@ -120,10 +120,10 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
 }
 
 /**
- * Answers the syncs that a session sent before a write that has now been committed. A sync waits
- * for proof that a quorum still followed the leader after the sync arrived. The commit of the later
- * write proves that. So the sync and the reads behind it are answered now, before the write changes
- * the tree.
+ * Answers the syncs that are queued ahead of `request`, a write that has just been committed. A
+ * sync must wait for proof that a quorum still followed the leader after the sync arrived. The
+ * write arrived after the sync, so its commit is such a proof. The syncs and the reads behind them
+ * are answered now, before the write changes the tree.
  */
 function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: Waiting): void {
   for (let next = connection.waiting.peek(); next !== request; next = connection.waiting.peek()) {
@@ -283,9 +283,9 @@ function isLong(request: Waiting): boolean {
 }
 
 /**
- * Checks that the connection's waiting requests include no write. The member may postpone those
- * requests only in that case. Otherwise the write could be applied while the earlier requests are
- * postponed, and its reply would overtake theirs.
+ * Returns true if none of the connection's waiting requests is a write. Only then may the member
+ * postpone them. A waiting write could be applied while the requests before it are postponed, and
+ * its reply would then overtake their replies.
  */
 function isWithoutWrites({ limits }: Pipeline, connection: Connection): boolean {
   // A write may still join `connection.waiting` later. That can happen if the connection has a

@@ -78,8 +78,8 @@ function areAllAllowed(subtrees: Subtrees, reader: Reader): boolean {
 }
 
 /**
- * Checks an operation that a multi may contain, and reads its whole record. Any other operation is
- * refused.
+ * Checks whether one operation of the kind that can appear in a multi is allowed, and reads its
+ * whole record. Returns false for all other kinds of operation.
  */
 function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
   switch (type) {
@@ -113,16 +113,18 @@ function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolea
 }
 
 /**
- * Applies changed subtrees to the open connections. If a user has lost access to a subtree, the
- * user's connections are closed, because they may still have watches in that subtree.
+ * Updates the open connections after the subtrees that SASL users may access have changed. If a
+ * user has lost access to a subtree, the user's connections are closed, because they may still have
+ * watches in that subtree.
  */
 export function updateConfinements(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       const user = connection.ids.find(({ scheme }) => scheme === 'sasl')?.id
       const { sasl } = pipeline.schemes
-      // Leave a removed user's subtrees as they are. The user may stay connected, and must not
-      // become unconfined by being removed.
+      // If the SASL user has been removed, the connection keeps the subtrees that it is confined
+      // to. The connection may stay open, and removing its user must not give it access to the
+      // whole tree.
       if (user === undefined || sasl?.hasUser(user) !== true) continue
       const [before = ['/'], now] = [connection.subtrees, sasl.subtreesOf(user)]
       if (now === undefined || before.every(top => mayChange(now, top))) connection.subtrees = now

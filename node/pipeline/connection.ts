@@ -197,8 +197,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** When the client was last heard from, by the monotonic clock. */
   heardAtMs: number
   /**
-   * When the client's last bytes arrived. This can be earlier than `heardAtMs`, because the bytes
-   * may have waited while other clients were served.
+   * When the client's last bytes arrived. `heardAtMs` is the time at which the member handled them,
+   * which is later if they had to wait while other clients were served.
    */
   cameAtMs: number
   /** When this connection last restarted its session's timeout, by the monotonic clock. */
@@ -227,9 +227,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   #pauses = 0
   #isSocketPaused = false
   /**
-   * The chunks of bytes from the socket that are waiting for the connection's turn in the
-   * `FairQueue`. They are processed after the bytes in `#cutter`, which splits the input into
-   * requests. `#chunkBytes` is the memory that the chunks use.
+   * Chunks that were read from the socket and are waiting for the connection's turn in the
+   * `FairQueue`. `#cutter` splits the input into requests, and may still hold older bytes, which
+   * are processed first. `#chunkBytes` is the memory that the chunks use.
    */
   #chunks: Uint8Array[] | undefined = undefined
   #chunkBytes = 0
@@ -287,8 +287,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /**
    * Handles a chunk of bytes from the socket. The connection may keep `chunk` without copying it.
-   * On a busy member, complete requests wait for their turn. A ConnectRequest, a four-letter word
-   * and an incomplete request are handled at once.
+   * On a busy member, a chunk that completes a request waits for the connection's turn in the
+   * `FairQueue`. Other chunks are handled at once, and so are ConnectRequests and four-letter
+   * words.
    */
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
@@ -374,8 +375,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
   hangUp(): void {
     this.#isHungUp = true
     // Give the connection the lowest priority in the `FairQueue`. The queue normally favours
-    // connections that have used little time. After a reconnect storm, closing the many idle
-    // connections would then delay other clients' requests.
+    // connections that have used little time, which includes idle ones. After a reconnect storm,
+    // many idle connections close at once, and would otherwise be handled before other clients'
+    // requests.
     this.usage.joinCrowd()
     if (!this.#cutter.isPaused && !this.yieldIfBusy()) this.close('the client closed its side')
   }
@@ -451,10 +453,10 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /**
-   * Whether to keep reading from the socket although the connection is paused. This starts only if
-   * the socket's send buffer is full, which can cause a deadlock: the member waits for the client
-   * to read, while the client may be waiting to finish a send. Pauses for other reasons can't
-   * deadlock, because they end even if the client reads nothing.
+   * Whether to keep reading from the socket although the connection is paused. We begin to do that
+   * only if the socket's send buffer is full, because there could otherwise be a deadlock. The
+   * member would wait for the client to read, while the client might be blocked in a send. Pauses
+   * for other reasons can't cause a deadlock, because they end even if the client reads nothing.
    */
   get #mayReadAhead(): boolean {
     if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false

@@ -31,7 +31,7 @@ export const DRAIN_READING_MS = 2000
 /** How long the member waits for outstanding replies. */
 export const DRAIN_MAX_MS = 4000
 
-/** Ends all connections of a member that stops. */
+/** Closes all client connections when the member shuts down. */
 export class Drain {
   readonly #pipeline: Pipeline
   readonly #closer: IdleCloser
@@ -68,7 +68,7 @@ export class Drain {
   }
 }
 
-/** Ends each of the given connections at a moment when it awaits no reply. */
+/** Closes each of the given connections at a moment when its client isn't waiting for a reply. */
 export class IdleCloser {
   /** Called before a connection is closed. If it returns false, the connection stays open. */
   mayClose: (connection: Connection) => boolean = () => true
@@ -89,8 +89,8 @@ export class IdleCloser {
   #isReading = true
 
   /**
-   * Registers this object's callback as `pipeline.onFlushed`. This replaces the callback of any
-   * earlier `IdleCloser`.
+   * Sets `pipeline.onFlushed`, so that this object is told when a connection's replies have been
+   * sent. This replaces the callback of any earlier `IdleCloser`.
    */
   constructor(
     pipeline: Pipeline,
@@ -172,9 +172,9 @@ export class IdleCloser {
     if (!connection.isOpen || connection.stats.lastResponseAtMs !== nowMs) return
     const { heardAtMs } = connection
     const thinkTimeMs = heardAtMs - (this.#answeredMs.get(connection) ?? nowMs)
-    // Estimate how long the client will stay idle. Take its pause before this request, and subtract
-    // the time that the member needed to reply. If the result is negative, the next request may
-    // follow at once.
+    // Estimate how long the client will stay idle. `thinkTimeMs` is how long it paused before this
+    // request. Subtract the time that the member needed to reply. If the result is negative, the
+    // next request may follow at once.
     const idleForMs = thinkTimeMs - (nowMs - heardAtMs)
     this.#answeredMs.set(connection, nowMs)
     if (!this.#hasNothingPending(connection) || connection.unreadBytes > 0) return

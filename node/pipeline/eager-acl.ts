@@ -14,7 +14,10 @@ import type { Connection } from './connection.ts'
 import type { NeededRight, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 
-/** Returns the error that refuses the write here, or `ok`. The reader's position doesn't change. */
+/**
+ * Checks a write's permission on this member, before the write goes to the leader. Returns the
+ * error with which to refuse the write, or `ok`. The reader's position doesn't change.
+ */
 export function checkEagerly(
   pipeline: Pipeline,
   connection: Connection,
@@ -55,7 +58,7 @@ function check(
   return mayAccess(schemes, database.tree.acl(node), perm, ids) ? ErrorCode.ok : ErrorCode.noAuth
 }
 
-/** Returns the parent's path, or null if there is no parent to check. */
+/** Returns the parent's path, or null if `path` is null or contains no slash. */
 function parentPath(path: string | null): string | null {
   return path?.includes('/') === true ? parentOf(path) : null
 }

@@ -1,6 +1,6 @@
 /**
- * Expires sessions. It also starts and stops the periodic tasks when the member's role changes
- * (client.md "Session expiry").
+ * Expires sessions (client.md "Session expiry"). This file also starts and stops the periodic tasks
+ * of the member's current role.
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
@@ -14,12 +14,15 @@ import { Reaper } from './reaper.ts'
 import { SessionCloser } from './session-closer.ts'
 
 /**
- * While a session is about to expire, expiry checks run more often: this many times within
- * `expiryMarginMs`, the extra time that a session gets after its timeout.
+ * A session gets some extra time after its timeout (`expiryMarginMs`). While a session is about to
+ * expire, expiry is checked this many times within that extra time.
  */
 const CHECKS_PER_MARGIN = 4
 
-/** Regular work while a role lasts: expiring sessions and reaping containers. */
+/**
+ * Runs the periodic tasks of the member's current role, which expire sessions and delete empty
+ * container znodes.
+ */
 export class RoleTasks {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
@@ -38,8 +41,9 @@ export class RoleTasks {
   }
 
   /**
-   * A leader or a standalone member expires sessions and reaps containers; a learner leaves that to
-   * its leader.
+   * Starts the periodic tasks for a new role. A leader or standalone member expires sessions and
+   * deletes empty container znodes. A learner expires only its local sessions, and leaves the rest
+   * to its leader.
    */
   begin(role: RoleName): void {
     this.end()
@@ -58,8 +62,8 @@ export class RoleTasks {
     }
     // After the whole process has been paused, sessions look idle although their clients' data is
     // waiting in the sockets. So read the sockets before expiring any session. After such a pause,
-    // a leader also waits a whole tick for its learners to report their active sessions. They
-    // report only in answer to a ping, and the leader pings twice per tick.
+    // a leader also waits a whole tick for its learners to report their active sessions. Learners
+    // report only in answer to the leader's pings, which are sent twice per tick.
     const check = (): void => {
       const isLate = clock.monotonicMs() - dueMs > tickTimeMs / 2
       if (isLate) whereabouts.onStall()
@@ -95,8 +99,9 @@ export function adoptSessions(pipeline: Pipeline): void {
   const tracker = pipeline.sessions.global
   const nowMs = ports.clock.monotonicMs()
   for (const [id, timeoutMs] of database.sessions) {
-    // If a client stayed connected during the election, its session is already in the tracker. Keep
-    // that entry, because it has the timeout of the client's connection.
+    // If a client stayed connected during the election, its session is already in `tracker`. Keep
+    // that entry, because it has the timeout that was negotiated on the client's current
+    // connection.
     if (timeoutMs === ENDING_TIMEOUT_MS) tracker.add(id, timeoutMs, nowMs).isClosing = true
     else (tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true
   }
@@ -151,9 +156,9 @@ export function expireSessions(pipeline: Pipeline): number {
 
 /**
  * Resets the connection of a silent client before its session expires, so that the client notices
- * the disconnection. A leader or standalone member does this as late as possible, because the
- * client may only have paused. A learner does it earlier, because it doesn't know when the leader
- * will expire the session.
+ * the disconnection. A leader or standalone member resets it as late as possible, because the
+ * client may just be pausing. A learner resets it earlier, because a learner doesn't know when the
+ * leader will expire the session.
  */
 function disconnectSilent(
   { role, sessions }: Pipeline,

@@ -22,14 +22,15 @@ import { Ring } from '../../lib/base/ring.ts'
  */
 export const SLICE_MS = 5
 /**
- * The minimum length of one connection's turn. A slice is divided among the waiting connections,
- * but with turns shorter than this, most of the time would go to system calls.
+ * The minimum length of a turn, which is the time that one connection is served for. The waiting
+ * connections share each slice (`SLICE_MS`), so more connections mean shorter turns. With turns
+ * below this minimum, most of the time would go to system calls.
  */
 export const TURN_MIN_MS = 0.25
 /**
- * The length of a slice, as a fraction of the length of the break before it. Connected clients are
- * served in slices, and new connections are accepted in breaks. So while new connections are
- * waiting, connected clients get a quarter of the time.
+ * Connected clients are served in periods called slices, and new connections are accepted in the
+ * breaks between them. This is the length of a slice, as a fraction of the length of the break
+ * before it. So while new connections are waiting, connected clients get a quarter of the time.
  *
  * New connections get the larger share because waiting harms them more. A connected client is
  * merely slowed down. A client in the listen backlog may lose its session, and a health probe that
@@ -37,8 +38,8 @@ export const TURN_MIN_MS = 0.25
  */
 const SLICE_PER_BREAK: number = 1 / 3
 /**
- * The maximum length of a slice. A long break is followed by a long slice, but new connections
- * shouldn't have to wait longer than this for the next break.
+ * The maximum length of a slice. A slice grows with the length of the break before it. Without a
+ * limit, new connections could wait too long for the next break, in which they are accepted.
  */
 const SLICE_MAX_MS = 500
 /**
@@ -48,14 +49,15 @@ const SLICE_MAX_MS = 500
 const BREAK_MAX_CPU_MS = 15
 export const BREAK_MAX_MS = 250
 /**
- * A break may use at least this fraction of the CPU time that its first event-loop round took, even
- * if that exceeds `BREAK_MAX_CPU_MS`. Otherwise, only a few connections would be accepted after a
- * long first round.
+ * Raises the CPU limit of a break whose first round of the event loop was long. After that round,
+ * the break may use this fraction of the round's CPU time, if that is more than `BREAK_MAX_CPU_MS`.
+ * Otherwise only a few new connections would be accepted after a long first round.
  */
 const BREAK_PER_FIRST_ROUND: number = 1 / 4
 /**
- * How much time connected clients still get during each break between slices. Without it, a
- * reconnect storm would block them for the whole break.
+ * How long connected clients are still served during each break, which is the period in which new
+ * connections are accepted. Without this time, a reconnect storm would block connected clients for
+ * the whole break.
  */
 const SERVED_PER_BREAK_MS = 1
 
@@ -78,20 +80,23 @@ const SYSTEM_CALLS_MS = 0.05
  */
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /**
- * When a connection is ranked, each byte of its waiting requests counts as this much usage.
- * Otherwise a client that starts to flood the member would begin with the best rank.
+ * A connection's rank depends on how much time it has used. Each byte of its waiting requests adds
+ * this much to that time. Otherwise a client that has just started to flood the member would get
+ * the best rank, because it has used no time yet.
  */
 const MS_PER_WAITING_BYTE = 0.00003
 /**
- * A connection gets the best rank, 0, if its recent usage is below this time. The threshold doubles
- * with each further rank.
+ * Waiting connections are ranked by how much of the thread's time they have used recently. A
+ * connection that has used less than this gets the best rank, 0. The threshold doubles with each
+ * further rank.
  */
 const FIRST_RANK_MS = 0.032
 const CROWD_RANK = 10
 /**
- * After a notification to many clients, or in a reconnect storm, thousands of clients send small
- * requests at once. All of them would get a good rank, because they have used little time. To
- * prevent that, notified and new connections get the worst rank, `CROWD_RANK`, for this many turns.
+ * Thousands of clients may send small requests at once, after a notification to all of them or in a
+ * reconnect storm. They have used little time, so they would all be served ahead of other clients.
+ * To prevent that, a connection that is new or was just notified gets the worst rank (`CROWD_RANK`)
+ * for this many turns.
  */
 const CROWD_TURNS = 2
 
@@ -204,9 +209,10 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Adds the time that the client has just been served to its usage. The time is counted from
-   * `begin`, or from the start of the client's turn. It is limited by `CHARGED_MAX_MS_PER_BYTE`,
-   * and `SYSTEM_CALLS_MS` is added to it. Call this before the client's output is sent.
+   * Stops measuring the time spent on the current client, and adds that time to the client's usage.
+   * The measurement began at `begin`, or at the start of the client's turn. The measured time is
+   * capped (`CHARGED_MAX_MS_PER_BYTE`), and a fixed cost for system calls is added. Call this
+   * before the client's output is sent.
    */
   end(hasWorked: boolean): void {
     const client = this.#running!
@@ -266,7 +272,9 @@ export class FairQueue<T extends Client> {
     }
   }
 
-  /** Gives the first client of a rank its turn. Returns the time that the turn took. */
+  /**
+   * Serves the first client in the queue `rank` for one turn. Returns the time that the turn took.
+   */
   #serveFirst(rank: Ring<T>, nowMs: number, turnMs: number): number {
     this.#length--
     this.#turnEndMs = nowMs + turnMs
@@ -299,9 +307,10 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Runs at the end of each round of the event loop. It serves waiting clients, and switches
-   * between slices and breaks. A slice or a break can span several rounds, as long as a new
-   * connection is accepted in each of them.
+   * Runs at the end of each round of the event loop, and serves the waiting clients. It also
+   * switches between slices, in which clients are served, and breaks, in which new connections are
+   * accepted. A slice or a break can span several rounds, as long as a new connection is accepted
+   * in each round.
    */
   readonly #endRound = (): void => {
     this.#readFromMs = undefined
@@ -326,9 +335,9 @@ export class FairQueue<T extends Client> {
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
     const cpuMs = this.#loop.cpuMs()
-    // Start counting towards the break's time limits only after the first event-loop round of the
-    // break. That round handles all input that arrived during the preceding slice, so it could use
-    // up the whole break by itself.
+    // A break is the pause between two slices, in which new connections are accepted. Its time
+    // limits start only after its first round of the event loop. That round handles all input that
+    // arrived during the preceding slice, so it could use up the whole break by itself.
     if (this.#breakRounds++ === 0) {
       this.#breakEndMs = nowMs + BREAK_MAX_MS
       const firstRoundMs = cpuMs - this.#breakBeganCpuMs

@@ -104,8 +104,8 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
   const { client, sessions } = pipeline.config
   // If TLS is required, a plaintext client is allowed only if it authenticates as the super user.
-  // It needs a session before it can authenticate. Give it a local session until then, so that a
-  // client that never authenticates causes no transaction.
+  // But a client needs a session before it can authenticate. So give it a local session at first,
+  // which needs no transaction. A client that never authenticates then writes nothing to the log.
   const isOnTrial =
     client.tlsRequired && !connection.listener.secure && pipeline.role !== 'readOnly'
   if (sessions.localEnabled || isOnTrial) openLocalSession(pipeline, connection, timeoutMs)
@@ -139,9 +139,10 @@ function refusalOf(
     return 'connection throttle'
   }
   const { lastZxid } = pipeline.database
-  // A client is normally refused if it has seen a later zxid than ours. Accept it anyway if that
-  // zxid is from an epoch whose committed transactions we all have. A recovery from a lost quorum
-  // can discard transactions, so the client may have seen a zxid that no member will ever reach.
+  // A client is normally refused if it has seen a later zxid than ours. But a recovery from a lost
+  // quorum can discard transactions, so the client may have seen a zxid that no member will ever
+  // reach. So accept the client if its zxid is from a finished epoch, and we have all of that
+  // epoch's committed transactions.
   const isOfPast = epochOf(zxid(request.lastZxidSeen)) < pipeline.lastRole.wholeBelow
   if (request.lastZxidSeen > lastZxid && !isOfPast) {
     return `client has seen zxid ${hex(request.lastZxidSeen)}, this member is at ${hex(lastZxid)}`

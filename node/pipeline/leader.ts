@@ -96,9 +96,9 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
   }
   const data = encodeRevalidated(id, isValid)
-  // Send the zxid of the last proposal. It tells a zkcluster learner that the session's
-  // transactions up to this zxid were requested over an earlier connection of the client, not over
-  // its new one. Apache's learners ignore the zxid.
+  // Send the zxid of the last proposal. The session's transactions up to this zxid come from
+  // requests on the client's earlier connections. With the zxid, a zkcluster learner can tell them
+  // apart from requests on the new connection. Apache's learners ignore the zxid.
   const zxid = pipeline.lastProposed
   const answer = { type: PacketType.revalidate, zxid, data, authinfo: null }
   pipeline.ports.ensemble?.answer(link, answer)

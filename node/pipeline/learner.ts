@@ -47,8 +47,9 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   }
   const open = pipeline.sentToLeader.takeRevalidation(answer.session)
   if (open === undefined) return
-  // If the session is invalid and the connection is already attached to it, do nothing. The
-  // connection will be closed when the end of the session is committed.
+  // The leader may report the session as invalid although this member is already serving it on this
+  // connection. Nothing needs to be done then, because the connection is closed when the end of the
+  // session is committed.
   if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
   if (open.connection.phase !== Phase.attaching) return
   if (!answer.isValid) {
@@ -148,9 +149,9 @@ export function revalidate(
   id: SessionId,
   timeoutMs: number,
 ): void {
-  // First close any earlier connection of the session. The leader's answer will contain a zxid, and
-  // this member attributes all later commits of the session to the new connection. So the old
-  // connection must not send any more requests.
+  // First close any earlier connection of the session, so that it can't send more requests. The
+  // leader's answer will contain a zxid. This member assumes that every transaction of the session
+  // after that zxid was requested on the new connection.
   const reason = 'its session is being attached by another connection'
   pipeline.sessions.attached.get(id)?.close(reason)
   pipeline.sentToLeader.closeRevalidating(id, reason)

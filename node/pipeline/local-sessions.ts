@@ -77,8 +77,8 @@ export function admitLocalWrite(
     return true
   }
   // Upgrading local sessions is disabled, so the ephemeral znode must be refused. Only a learner
-  // refuses it here. A leader or standalone server refuses it in ops/create.ts, where the check
-  // runs in the right order with the other checks.
+  // refuses it here. A leader or standalone server refuses it in ops/create.ts instead, so that the
+  // possible errors of a create are checked in the right order.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
   answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false

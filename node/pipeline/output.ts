@@ -24,8 +24,8 @@ export const PIECE_BYTES: number = 63 << 10
  */
 const PLAIN_PIECE_BYTES: number = 256 << 10
 /**
- * The memory overhead of one stream in the queue. A value of up to this size is copied instead of
- * streamed.
+ * The memory overhead of one queued `Stream`, which produces its bytes only when they can be sent.
+ * A value that is no larger than this overhead is copied into the reply instead of streamed.
  */
 export const STREAM_BYTES = 1024
 
@@ -36,9 +36,9 @@ interface Sink {
 
 interface Receiver extends Holder {
   /**
-   * Returns true if the connection must wait so that other clients can be served. In that case,
-   * `sendQueued` or `endPostponement` is called when the connection gets its next turn in the
-   * `FairQueue`.
+   * Returns true if this connection must wait so that other clients can be served. The connection
+   * then joins the `FairQueue` of waiting connections. When its turn comes, `sendQueued` or
+   * `endPostponement` is called.
    */
   yieldIfBusy(): boolean
 }
@@ -87,8 +87,9 @@ export class Output<Client extends Receiver> {
   /** The `SharedBytes` that were handed to the socket, and that it hasn't finished sending. */
   #lentShared: SharedBytes | undefined = undefined
   /**
-   * The size of the `SharedBytes` that the socket was still sending when `close` was called. The
-   * reply cache no longer counts that memory, so it is counted here.
+   * The size of the `SharedBytes` that the socket was still sending when `close` was called.
+   * `close` releases those bytes, but the socket still uses their memory, so `heldBytes` adds this
+   * size.
    */
   #abandonedBytes = 0
   /**
@@ -104,7 +105,9 @@ export class Output<Client extends Receiver> {
     this.#sink = sink
   }
 
-  /** The size of the output from the current `Pipeline.turn`. */
+  /**
+   * The number of bytes in the buffer, which collects the output while one I/O event is handled.
+   */
   get length(): number {
     return this.#buffer?.length ?? 0
   }
@@ -217,9 +220,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Sends large output right away instead of at the end of the current `Pipeline.turn`. One such
-   * turn may produce output for thousands of connections, and buffering all of it would take too
-   * much memory.
+   * Sends the buffer right away if it is large. Normally, output is sent only after the current I/O
+   * event has been handled. But one event may produce output for thousands of connections, and
+   * buffering all of it would take too much memory.
    */
   flushIfLarge(): void {
     if (this.#buffer !== undefined && this.#owner.outputs.isLarge(this.#buffer)) this.flush()
@@ -262,11 +265,12 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Hands the queue to the socket before the connection ends. Data that is streamed from the tree
-   * is limited to about `streamedMaxBytes`.
+   * Hands the queue to the socket before the connection ends. It sends only about
+   * `streamedMaxBytes` of the data that would be streamed from the tree.
    *
-   * Output that the `SendGate` has withheld is sent too. The connection ends right after it, so it
-   * can't make the client believe that it is still connected.
+   * Output that the `SendGate` has withheld is sent too. The gate withholds output that could make
+   * the client wrongly believe that its session is alive. That risk doesn't apply here, because the
+   * connection closes right afterwards.
    */
   end(streamedMaxBytes: number): void {
     this.flush()
@@ -322,8 +326,8 @@ export class Output<Client extends Receiver> {
   #enqueue(buffer: Writer, hasReply: boolean): void {
     const { gate, memory, outputs } = this.#owner
     // A long reply, such as a list of children, may have its first part in the buffer and the rest
-    // in a stream. If the first part may be sent right away, send it directly instead of copying it
-    // into the queue.
+    // in a stream. If the first part is large and nothing holds it back, hand it to the socket
+    // directly instead of copying it into the queue.
     const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
     let from = headBytes > PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
     const isFree = from === 0 || this.#send(buffer, from)
@@ -416,8 +420,9 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * Returns the stream's next bytes without copying them. A reference to the `SharedBytes` keeps
-   * them unchanged until the socket has sent them.
+   * Returns the stream's next bytes without copying them. It holds a reference to the stream's
+   * `SharedBytes` until the socket has sent the bytes, so that they aren't changed or freed before
+   * then.
    */
   #lend(stream: SharedStream, count: number): Uint8Array {
     this.#lentShared?.release()
@@ -425,7 +430,10 @@ export class Output<Client extends Receiver> {
     return stream.take(count)
   }
 
-  /** Sends the buffer with `body` inserted at `at`. Returns whether the buffer is free again. */
+  /**
+   * Sends the given buffer, with `body` inserted at the offset `at`. Returns true if the socket no
+   * longer needs the buffer.
+   */
   #sendAround({ bytes, length }: Writer, at: number, body: Uint8Array): boolean {
     const parts = at > 0 ? [bytes.subarray(0, at), body] : [body]
     if (at < length) parts.push(bytes.subarray(at, length))

@@ -181,8 +181,9 @@ export class PendingChanges {
 
   /**
    * Returns the znode at `path` as it will be after all pending changes, or undefined if it won't
-   * exist. To change the returned node, use only the methods of this class. If the path had no
-   * pending change yet, those methods modify the node itself instead of a copy.
+   * exist. To change the returned node, use only the methods of this class. They normally modify a
+   * copy of the node. But if the path has no pending change from an earlier transaction, they
+   * modify the returned object itself.
    */
   lookup(path: string): PendingNode | undefined {
     const { view, pathStart, pathLength } = pathAndData(path, null)
@@ -238,9 +239,9 @@ export class PendingChanges {
     const hash = this.#tree.hashOf(view, start, length)
     const node = this.#makeNode(hash, view, start, length, this.#zxid, NO_STAT, 0)
     const before = this.#nodes.get(hash, view, start, length)
-    // The current transaction may already have deleted a znode at this path. If so, take over the
-    // deleted node's digest, so that `#redigest` subtracts whatever that node still contributes to
-    // the tree's digest.
+    // The current transaction may already have deleted a znode at this path. The tree's digest can
+    // then still include the digest of that deleted znode. Copy the old digest to the new node, so
+    // that `#redigest` subtracts it from the tree's digest.
     node.digest = before?.digest ?? 0
     node.setValue(txn.znode)
     node.acl = txn.acl

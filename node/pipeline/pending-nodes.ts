@@ -60,8 +60,9 @@ export class PendingNode {
   growthBytes = 0
   digest = 0
   /**
-   * True if this znode's digest has to be recomputed. Until it is, this znode is left out of the
-   * digest that the whole tree will have after the pending transactions.
+   * True if this znode's digest has to be recomputed. Until that happens, the znode is left out of
+   * the predicted digest, which is the digest that the tree will have after the pending
+   * transactions.
    */
   isUndigested = false
 
@@ -140,11 +141,13 @@ const FIRST_SLOTS = 64
 const KEEP_SLOTS_MAX = 4096
 
 /**
- * A hash table of the pending znodes, keyed by path. It uses open addressing, and the same hash of
- * the path as the tree. We don't use a Map, because every write adds and removes entries, which
- * makes V8 allocate a new backing store every few hundred writes. Each old store points to its
- * successor, and so keeps finished requests reachable. The garbage collector would have to copy
- * megabytes of them.
+ * A hash table of the pending znodes, keyed by path. It uses open addressing, and hashes paths in
+ * the same way as the tree does.
+ *
+ * A Map would be too costly, because every write adds and removes entries. V8 would then allocate a
+ * new internal table for the Map every few hundred writes. Each old table points to the next one,
+ * which keeps finished requests reachable. The garbage collector would have to copy megabytes of
+ * those requests.
  */
 export class PendingTable {
   #slots: (PendingNode | undefined)[] = emptySlots(FIRST_SLOTS)

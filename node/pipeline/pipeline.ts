@@ -108,8 +108,8 @@ export interface Stages {
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
-   * Resumes those of `connections` that no longer need to be paused for back-pressure. It is called
-   * at the end of a `Pipeline.turn`.
+   * Checks `connections`, and resumes each one that no longer needs to be paused for back-pressure.
+   * It is called at the end of a `Pipeline.turn`.
    */
   readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
@@ -201,8 +201,9 @@ export class Pipeline implements ConnectionOwner {
   /** False while the member starts, recovers or stops: connections are closed. */
   isServing = false
   /**
-   * True if the clients' memory has been measured again (`MemoryBudget.review`). All connections
-   * that are paused for back-pressure must then be checked at the end of the turn.
+   * True if `MemoryBudget.review` has just measured the memory that clients use. The end of the
+   * current `Pipeline.turn` must then check all connections that are paused for back-pressure, to
+   * see whether they can resume.
    */
   #isReviewed = false
   /**
@@ -269,7 +270,8 @@ export class Pipeline implements ConnectionOwner {
 
   /**
    * Switches to `database`, and forgets all sessions and pending changes. The new tree must contain
-   * exactly the transactions up to its last zxid, because the digest checks start from that tree.
+   * all transactions up to its last zxid, and no later ones. Otherwise its digest would be the
+   * wrong starting point for the comparisons with the leader's digests.
    */
   startOver(database: Database): void {
     invariant(this.proposed.length === 0, 'a database is replaced while nothing is on its way')
@@ -301,9 +303,9 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Compares the tree with the leader's digests. Call this after applying each transaction from the
-   * leader, and pass that transaction. Without an argument, it runs any comparison that is still
-   * outstanding.
+   * Compares the tree's digest with the digest that the leader has sent. Call this after applying
+   * each transaction from the leader, and pass that transaction. A call without an argument runs
+   * any comparison that is still outstanding.
    */
   checkDigest(applied?: Txn): void {
     const check = this.#digestCheck
@@ -472,10 +474,10 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Restarts the timeout of each session whose requests are waiting for this member, so that the
-   * wait can't make the session expire. Call this before checking sessions for expiry, and before
-   * reporting sessions to the leader. A client that doesn't read its replies is skipped, because
-   * that client is the cause of the wait.
+   * Restarts the timeout of each session whose requests are waiting to be executed by this member.
+   * Otherwise the wait could make the session expire. Call this before checking sessions for
+   * expiry, and before reporting sessions to the leader. A session is skipped if it waits because
+   * its own client doesn't read the replies.
    */
   keepWaitingSessions(): void {
     const { limits, queue } = this
@@ -504,8 +506,8 @@ export class Pipeline implements ConnectionOwner {
   closed(connection: Connection, reason: string, isRefused: boolean): void {
     this.connections.delete(connection)
     this.awaitingElection?.delete(connection)
-    // A socket that is being closed still holds its unsent output, so that memory stays counted
-    // until the socket reports that it has closed.
+    // A socket that is being closed still holds its unsent output. So keep counting the
+    // connection's memory until the socket reports that it has closed.
     const hasSocket =
       connection.phase === Phase.ending && connection.transport.reportsClose === true
     if (!hasSocket && connection.queuedBytes() === 0) this.memory.forget(connection)

@@ -45,9 +45,9 @@ export interface EnsemblePort {
    */
   readonly isLeaseOverdue?: boolean
   /**
-   * True if the member has given up waiting for the lease that it needs in order to serve clients.
-   * It then refuses new clients. While the member is still waiting, it accepts new clients, and
-   * they wait for the lease together with the connected ones.
+   * A member may serve clients only while it has a lease, which is a time-limited permission from
+   * its leader. This is true if the member has given up waiting for a lease, and therefore refuses
+   * new clients. Until it gives up, it accepts new clients, and they wait like the connected ones.
    */
   readonly isWithoutLease?: boolean
   /** On the leader, sends an answer to a learner. */

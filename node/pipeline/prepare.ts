@@ -33,8 +33,8 @@ const createSession: Preparation<number, CreateSessionTxn> = {
 }
 
 /**
- * Holds a copy of each write request's bytes. The copy is needed because the request's transaction
- * refers to those bytes until the transaction has been applied.
+ * Holds a copy of each write request's bytes. A transaction points into the bytes of its request,
+ * so those bytes must stay unchanged until the transaction has been applied.
  */
 const records = new RecordWriter()
 
@@ -57,9 +57,10 @@ export function prepareWrite(
     record = operation.read(keptReader, type)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
-    // Apache gives no new zxid to a request that can't be parsed, although it logs an error
-    // transaction. So we create no transaction, and only reply with the error. A multi that can't
-    // be parsed is the exception: Apache gives it a new zxid, so we create a transaction too.
+    // If a request can't be parsed, only reply with the error and create no transaction. Apache
+    // does log an error transaction in this case, but doesn't use up a zxid for it. The exception
+    // is a multi that can't be parsed. Apache gives that a new zxid, so we create a transaction for
+    // it.
     if (type !== OpCode.multi || error instanceof NoTransaction) {
       answerInTurn(pipeline, connection, xid, ErrorCode.marshallingError)
       return
@@ -240,8 +241,8 @@ function propose<Request>(
   const outcome = operation.prepare(checks, requester, record)
   let body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
   if (failureOf(body) !== undefined) changes.undo()
-  // A reconfig is exempt from the limit on the tree's memory. That limit may be caused by one voter
-  // with too little memory, and a reconfig is needed to remove that voter.
+  // A reconfig is accepted even if the tree has reached its memory limit. The limit may be low
+  // because one voter has too little memory, and only a reconfig can remove that voter.
   else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
   else {
     changes.undo()
@@ -261,8 +262,8 @@ function propose<Request>(
   const sizeBytes = pipeline.proposals.propose(request, proposedConfig(body))
   request.sizeBytes = sizeBytes
   // To save memory, drop the parsed form of a huge multi, and keep only its serialized log entry.
-  // Every member may have one huge multi in flight, and the leader has to hold all those multis at
-  // once.
+  // Each member may have one huge multi in flight, so the leader may have to hold as many of them
+  // as there are members.
   if (isHugeMulti(body.type, request.bytes.length)) request.dropParsed()
   else pipeline.memory.charge(txnWeight(body, sizeBytes))
   pipeline.stats.proposal.observe(sizeBytes)
@@ -272,9 +273,9 @@ function propose<Request>(
 
 /**
  * Checks whether a transaction may carry a digest. As in Apache, an error transaction has none,
- * because it changes nothing. If `isListExpected` is true, Apache expects a list of paths in a
- * closeSession. A closeSession without that list then has no digest, because Apache would mistake
- * the digest for the list.
+ * because it changes nothing. `isListExpected` says whether Apache, with the same settings, would
+ * expect a closeSession to end with a list of paths. If it would and the list is absent, the digest
+ * must be left out too. Otherwise Apache would read the digest as the list.
  */
 function mayHaveDigest(body: TxnBody, isListExpected: boolean): boolean {
   if (body.type === OpCode.closeSession) return body.paths !== null || !isListExpected

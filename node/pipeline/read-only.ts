@@ -43,13 +43,13 @@ export function refuseNewSession(_pipeline: Pipeline, connection: Connection): v
 /**
  * Refuses to resume a session while this member is read-only.
  *
- * A local session ends when its member changes roles. As in Apache, the member tells the client
- * that the session has expired. Otherwise the client would keep asking for that session, and never
- * open a read-only one.
+ * For a local session, the member tells the client that the session has expired, as Apache does.
+ * Local sessions end when their member changes roles. Without that answer, the client would keep
+ * asking for its old session, and never open a read-only one.
  *
- * With local sessions enabled, any unknown session is assumed to be local. That is safe. If this
- * member doesn't know a live global session, the session's client has seen a later zxid than this
- * member has. Such a client is refused before this function is called.
+ * If local sessions are enabled, the member assumes that any unknown session was local. It can't
+ * mistake a live global session for a local one. If it doesn't know such a session, the client has
+ * seen a later zxid than the member, and is refused before this function is called.
  */
 export function refuseReattach(pipeline: Pipeline, connection: Connection, id: SessionId): void {
   if (pipeline.config.sessions.localEnabled && !pipeline.database.sessions.has(id)) {

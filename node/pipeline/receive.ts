@@ -1,4 +1,7 @@
-/** First stage: reads the header of a frame, decides on its admission and routes it. */
+/**
+ * The first stage of the request pipeline. It reads a request's header, decides whether the request
+ * may run now, and passes it to its handler.
+ */
 
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
@@ -99,9 +102,9 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   }
   const weight = operation.route === 'write' ? weightOf(pipeline, connection, type) : 0
   if (limits.mustWait(weight)) {
-    // Use the time of the last read from the socket (`heardAtMs`) as the request's arrival time,
-    // because the request can't have arrived later. Nothing more is read from this connection while
-    // the request waits.
+    // Record the time of the last read from the socket (`heardAtMs`) as the request's arrival time.
+    // The request arrived with that read or an earlier one. Nothing more is read from this
+    // connection while the request waits.
     limits.throttle(connection, {
       bytes: frameOf(reader),
       weight,
@@ -114,9 +117,9 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
 }
 
 /**
- * A busy connection regularly checks whether it should let other clients be served. That check
- * reads the clock, which is too costly to do for every cheap request. So it runs once in this many
- * cheap requests. The number must be a power of two.
+ * A busy connection regularly checks whether it should pause so that other clients can be served.
+ * The check reads the clock, which would be too costly after every cheap request. This is the
+ * number of cheap requests between two checks. It must be a power of two.
  */
 export const REQUESTS_PER_CHECK = 16
 /**
@@ -137,9 +140,9 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
 
 /**
  * Checks whether a read is so large that it may have to wait until there is memory for its reply.
- * There is one exception. After a role change, the member executes a connection's unanswered
- * requests again. Reads among those requests must not wait, because a write may be queued right
- * behind them.
+ * Always returns false during a role change, when the member resubmits a connection's unanswered
+ * requests all at once. A read among those requests must not wait, because a write right behind it
+ * could overtake it.
  */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
   return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
@@ -229,9 +232,9 @@ function execute(
 }
 
 /**
- * Passes a request to the code that handles its kind. For writes and syncs, that code depends on
- * the member's role. If the request is still unanswered afterwards, its size counts towards the
- * limits for requests in flight.
+ * Passes a request to its handler. The handler of a write or sync depends on the member's role. If
+ * the handler doesn't answer at once, the request's size counts towards the limits for requests in
+ * flight.
  */
 function dispatch(
   pipeline: Pipeline,
@@ -256,7 +259,8 @@ function dispatch(
       dispatchLocalWrite(pipeline, connection, operation, xid, type)
     else role.write(pipeline, connection, operation, xid, type)
   } else if (connection.session?.isClosing === true) {
-    // Replies to earlier requests are sent first.
+    // The session is closing, so refuse the request. The error is sent after the replies to earlier
+    // requests.
     answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (operation.route === 'sync' && role.sync !== undefined) {
     role.sync(pipeline, connection, frameOf(reader))

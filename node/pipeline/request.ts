@@ -104,8 +104,8 @@ export interface OpenSyncOf {
 interface DeferredRequest {
   readonly waits: 'turn'
   /**
-   * True if the request is a read with a large reply. This is computed only when the member is
-   * running out of memory for replies (`Limits.waitsForRoom`).
+   * True if the request is a read that will have a large reply. The field is set only while the
+   * member is running out of memory for replies (`Limits.waitsForRoom`).
    */
   isLarge?: boolean
   readonly bytes: Uint8Array
@@ -122,8 +122,9 @@ interface DeferredAnswer {
 
 /**
  * The cost ("weight") of an expensive request. The total weight of a connection's unanswered
- * requests is limited (`Limits.weigh`). The weight of a write is its estimated memory use. The
- * weight of any other request is its size. Reads that may take a long time have a minimum weight.
+ * requests is limited (`Limits.weigh`). A write weighs as much as the memory that it is estimated
+ * to use. Any other request weighs as much as its size. A read that may take a long time gets at
+ * least a fixed minimum weight, however small it is.
  */
 interface Weight {
   readonly connection: Connection

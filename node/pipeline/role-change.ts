@@ -53,15 +53,16 @@ export function suspend(pipeline: Pipeline): void {
 
 /**
  * Handles the end of a role, even one in which the member never started serving. Where possible,
- * clients stay connected and wait for the next role. Their pending writes may be answered before
- * the member serves again, because the next role first applies the committed transactions.
+ * clients stay connected and wait for the next role. Their pending writes may be answered even
+ * before the member serves again. That happens when the member applies the committed transactions
+ * at the start of its next role.
  */
 export function loseRole(pipeline: Pipeline, reason: string): void {
   suspend(pipeline)
   const { connections, database, lastRole, ports } = pipeline
-  // If several roles end without serving in between, keep the `lastRole.loss` of the first one. It
-  // must name the database from which the clients were last served, and the member may have
-  // replaced that database since.
+  // A role can end before the member has served any client in it. In that case, keep the `loss`
+  // that an earlier role recorded. `loss` must name the database from which the clients were last
+  // served, and the member may have replaced that database since.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
     if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
@@ -80,7 +81,10 @@ export function abandon(pipeline: Pipeline, reason: string): void {
   forgetRequests(pipeline)
 }
 
-/** Replaces the tree between two roles. Clients lose their watches and their pending requests. */
+/**
+ * Replaces the database after one role has ended and before the next one begins. Clients lose their
+ * watches and their pending requests.
+ */
 export function useDatabase(pipeline: Pipeline, database: Database): void {
   pipeline.database = database
   abandon(pipeline, 'what it watches was replaced')
@@ -174,11 +178,11 @@ function closeReason(
 
 /**
  * Checks whether a connection can stay open until the member has its next role.
- * - A connection with a local session can't, because that session ends with the role.
- * - A connection can't if it waits for a write that this member proposed itself, because the
- *   request isn't kept for resending.
- * - A client that is still resuming its session can. That client may have left a leader that hangs,
- *   and would go back to that leader if this member refused it.
+ * - A connection with a local session must close, because that session ends with the role.
+ * - A connection must close if it waits for a write that this member proposed itself. The member
+ *   doesn't keep such a request, so it couldn't send it to the next leader.
+ * - A connection that is still resuming its session may stay. Its client may have just left a
+ *   leader that hangs, and would go back to that leader if this member refused it.
  */
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
@@ -204,9 +208,9 @@ function keep(pipeline: Pipeline, session: Session, nowMs: number): void {
 /**
  * Tells the leader that this learner still serves a session, after the learner has reconnected to
  * the same leader. The leader still associates the session with the learner's previous connection.
- * Without this message, it would conclude that the session has moved, and refuse the next write.
- * Nothing is sent if the client has been silent for a long time, because that client may really
- * have moved.
+ * Without this message, the leader would conclude that the session has moved to another member, and
+ * would refuse the session's next write. Nothing is sent if the client has been silent for a long
+ * time, because that client may really have moved.
  */
 function claim(
   pipeline: Pipeline,

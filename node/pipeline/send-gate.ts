@@ -33,13 +33,13 @@ export class SendGate {
   /** Connections with withheld output. */
   readonly #waiting = new Set<Connection>()
   /**
-   * The connections whose last ping arrived in time. The member withholds a client's output if its
-   * ping is late. The Java client normally pings early enough.
+   * The connections whose last ping arrived in time, that is, before the member had to withhold
+   * their output. The Java client normally pings early enough.
    */
   readonly #punctual = new WeakSet<Connection>()
   /**
-   * For each connection, the time of its last assumed ping. The member acts as if a ping had
-   * arrived when the client's real ping is late (see `#assumePing`).
+   * For each connection, the time of its last assumed ping. When a client's real ping is late, the
+   * member may assume a ping, which means that it acts as if one had arrived (see `#assumePing`).
    */
   readonly #assumedPingMs = new WeakMap<Connection, number>()
   /**
@@ -48,8 +48,8 @@ export class SendGate {
    */
   #endMs = Number.POSITIVE_INFINITY
   /**
-   * The time until which the member keeps serving sessions that don't depend on its lease. That
-   * covers most sessions without ephemeral znodes (see `needsLease`).
+   * The time until which the member keeps serving the sessions for which it needs no lease. Most
+   * sessions without ephemeral znodes are of that kind (see `needsLease`).
    */
   #serviceEndMs = Number.POSITIVE_INFINITY
   /**
@@ -74,9 +74,9 @@ export class SendGate {
     this.#endMs = endMs
     this.#serviceEndMs = serviceEndMs
     this.#asksLeader = asksLeader
-    // If this member's lease has lapsed, the leader must confirm every session again. The leader
-    // may have expired some of them, because it doesn't wait for session reports from a member
-    // without a lease.
+    // If this member's lease had lapsed and is now renewed, the leader must confirm every session
+    // again. The leader may have expired some sessions during the lapse. It doesn't wait for a
+    // member without a lease to report which sessions are active.
     if (hasLapsed && this.#hasLease) for (const each of this.#owner.connections) this.doubt(each)
     if (!hadLease) for (const connection of this.#waiting) connection.retryOutput()
   }
@@ -94,9 +94,9 @@ export class SendGate {
   needsLease({ id, isClosing }: Session): boolean {
     const { config, database } = this.#owner
     if (!config.sessions.hasLockGuarantee) return false
-    // A session that is ending needs the lease even if it has no ephemeral znodes left. Its znodes
-    // may have been deleted in batches ahead of its closeSession, while its client still believes
-    // that it holds a lock.
+    // If the session is ending, the member needs the lease even when no ephemeral znodes are left.
+    // The znodes may have been deleted in batches before the closeSession transaction. The client
+    // may then still believe that it holds a lock.
     if (isClosing || database.sessions.get(id) === ENDING_TIMEOUT_MS) return true
     return database.tree.ephemerals.countOf(id) > 0
   }
@@ -112,8 +112,9 @@ export class SendGate {
   }
 
   /**
-   * Returns how long ago the assumed ping was due (see `#assumePing`), or 0 if the client has been
-   * heard from since.
+   * The member may act as if a late ping had arrived on time (see `#assumePing`). This method
+   * returns how long ago that ping was due. It returns 0 if no ping was assumed, or if the client
+   * has been heard from since.
    */
   assumedPingAgoMs(connection: Connection): number {
     if (!this.#isPingAssumed(connection)) return 0
@@ -137,9 +138,10 @@ export class SendGate {
   }
 
   /**
-   * Records that the leader has confirmed the session and restarted its timeout. `doubt` is the
-   * value that `connection.doubt` had when this member asked the leader. If that value has changed
-   * since, a new reason for doubt has come up, and the session needs another confirmation.
+   * Records that the leader has confirmed that the session is alive, and has restarted its timeout.
+   * `doubt` is the value that `connection.doubt` had when this member asked the leader. If that
+   * value has changed since then, the answer may be outdated, and the session needs another
+   * confirmation.
    */
   confirmed(connection: Connection, doubt: Connection['doubt']): void {
     if (connection.doubt !== doubt) return
@@ -158,11 +160,13 @@ export class SendGate {
   }
 
   /**
-   * Tries to make it safe to send the connection's withheld output, and returns whether it may be
-   * sent now. If the output contains a reply and the client has been silent for too long, this
-   * method restarts the session's timeout. That is needed because some clients don't ping while
-   * they wait for a reply. Watch notifications alone never restart the timeout, because they would
-   * keep the session of a dead client alive.
+   * Tries to make it safe to send output that has been withheld from a client. Returns whether the
+   * output may be sent now.
+   *
+   * If the output contains a reply and the client has been silent for too long, this method
+   * restarts the session's timeout. That is needed because some clients don't ping while they wait
+   * for a reply. Watch notifications alone never restart the timeout. If they did, they would keep
+   * the session of a dead client alive.
    */
   tryOpen(connection: Connection, hasReply: boolean): boolean {
     const { session } = connection
@@ -189,13 +193,14 @@ export class SendGate {
   }
 
   /**
-   * Acts as if the client had pinged at the last moment before its output would be withheld. This
-   * helps clients that ping only after two thirds of their timeout, such as the Rust crate
-   * `zookeeper`. The member assumes at most one ping until it hears from the client again.
+   * Acts as if the client had pinged just in time. Without a ping, the member would start to
+   * withhold the client's output. This helps clients that ping only after two thirds of their
+   * timeout, such as the Rust crate `zookeeper`. The member assumes at most one ping until it hears
+   * from the client again.
    *
    * This is safe for any client: the member sends output for longer, but the session's expiry is
-   * postponed by the same amount. No ping is assumed for a client that is known to ping in time,
-   * because that would only delay the expiry.
+   * postponed by the same amount. If a client is known to ping in time, the member assumes no ping,
+   * because doing so would only delay the expiry.
    */
   #assumePing(connection: Connection, session: Session): void {
     if (this.#punctual.has(connection) || this.#isPingAssumed(connection)) return

@@ -13,8 +13,9 @@ export interface Revalidation {
   readonly id: SessionId
   readonly timeoutMs: number
   /**
-   * The value of `connection.doubt` when the revalidation was sent. It is defined if the learner
-   * needed the leader to confirm that the session was still alive.
+   * The value of `connection.doubt` when the revalidation was sent. It is set if the learner was
+   * unsure whether the session was still alive, and was withholding the connection's output until
+   * the leader confirmed the session.
    */
   readonly doubt: Connection['doubt']
 }
@@ -164,9 +165,9 @@ export class SentToLeader {
       return undefined
     const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
-      // This connection didn't request the transaction, so its session has moved to another
-      // connection. The exception is a createSession that makes a local session global, because no
-      // client waits for that transaction.
+      // This connection didn't request the transaction. So another connection did, which means that
+      // the session has moved there. The exception is a createSession that turns a local session
+      // into a global one, because no client requests that transaction.
       if (!isNew) this.#moved.add(connection)
       return undefined
     }
@@ -210,8 +211,9 @@ export class SentToLeader {
   }
 
   /**
-   * Records that the leader has confirmed the session. The session's transactions up to `zxid` were
-   * not requested by `connection`.
+   * Records that the leader has confirmed the session that `connection` has resumed. `zxid` was the
+   * leader's last zxid at that time. The session's transactions up to `zxid` were requested through
+   * an earlier connection.
    */
   revalidated(connection: Connection, zxid: Zxid): void {
     this.#since.set(connection, zxid)

@@ -19,8 +19,8 @@ import {
 
 /**
  * Answers a read request from the current state of the tree. `pipeline.reader` must be positioned
- * after the request's header. `waited` is the pipeline stage in which the request has been waiting
- * since `receivedAtMs`.
+ * after the request's header. `waited` says where the request has been waiting since
+ * `receivedAtMs`, and is used if the request is reported as slow.
  */
 export function serveRead(
   pipeline: Pipeline,

@@ -16,8 +16,9 @@ import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
  */
 export const CLOSED_AT_ONCE_MAX = 5000
 /**
- * A deletion counts as one extra deletion for every this many bytes of its path, because each
- * deletion keeps several copies of its path in memory.
+ * For the limit on deletions in flight, a znode with a long path counts as several znodes: one more
+ * for every this many bytes of its path. The reason is that each deletion keeps several copies of
+ * the path in memory.
  */
 const USUAL_PATH_BYTES = 256
 const POLL_MS = 1

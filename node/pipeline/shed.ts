@@ -6,10 +6,11 @@ import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
- * These constants choose a moment at which a client is unlikely to send a request. When its
- * connection is closed, Apache's Java client fails the requests in flight, and also any request
- * made in the next 100 ms. So the member closes a connection shortly after a reply, when the client
- * has probably just begun a pause. It also closes one whose client has been silent for a long time.
+ * These two constants help to close a connection when its client is unlikely to send a request. The
+ * timing matters for Apache's Java client. When its connection is closed, that client fails the
+ * requests in flight, and also any request made in the next 100 ms. So the member closes a
+ * connection shortly after a reply, when the client has probably just begun a pause. It also closes
+ * a connection whose client has been silent for a long time.
  */
 export const SHED_AFTER_REPLY_MS = 30
 export const SHED_IDLE_MS = 1500

@@ -50,8 +50,9 @@ const FIRST_BYTES = 1024
 /** A writer that grew beyond this is not reused. */
 const REUSED_MAX_BYTES = 256 * 1024
 /**
- * The limit for the total size of the writers that are kept for reuse. There can be thousands of
- * them, because a single notification may go to thousands of connections at once.
+ * The limit for the total size of the output buffers (`Writer`) that are kept for reuse. There can
+ * be thousands of these buffers, because a single notification may go to thousands of connections
+ * at once.
  */
 const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
 
@@ -82,8 +83,8 @@ export class Outputs<Connection> {
   }
 
   /**
-   * Whether a connection with this much output should send it before the current `Pipeline.turn`
-   * ends.
+   * Checks whether a connection's output is so large that it should be sent now, instead of at the
+   * end of the current `Pipeline.turn`.
    */
   isLarge({ bytes, length }: Writer): boolean {
     if (length > REUSED_MAX_BYTES / 2 || bytes.length > REUSED_MAX_BYTES) return true
@@ -92,13 +93,13 @@ export class Outputs<Connection> {
 
   /**
    * Whether more than `SENT_AT_ONCE` connections have output in the current `Pipeline.turn`. If so,
-   * further connections should wait.
+   * notifications and large replies for further connections should be postponed.
    */
   get isCrowded(): boolean {
     return this.#toFlush.length > SENT_AT_ONCE
   }
 
-  /** The connections with output since the last call. */
+  /** Returns the connections that have had output to send since the last call of this method. */
   take(): readonly Connection[] {
     const connections = this.#toFlush
     if (connections.length > 0) this.#toFlush = []
@@ -119,8 +120,8 @@ export class Outputs<Connection> {
   }
 
   /**
-   * Returns a buffer for one piece of a streamed reply. Buffers are reused, because allocating one
-   * costs more than filling it.
+   * Returns a buffer for one piece of a reply that is sent in several pieces. Buffers are reused,
+   * because allocating one costs more than filling it.
    */
   takePiece(length: number): Writer {
     // Reuse only a buffer of about the requested size. The memory budget counts a buffer's content

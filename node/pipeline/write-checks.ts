@@ -69,7 +69,7 @@ export class WriteChecks {
   readonly #unknownSession: ErrorCode
   readonly #traffic: Traffic
   readonly #limits: WriteLimits
-  /** Returns undefined where there is no ensemble. */
+  /** Returns what the leader knows about its ensemble, or undefined on a standalone server. */
   readonly ensembleState: () => EnsembleState | undefined
 
   constructor(
@@ -97,11 +97,11 @@ export class WriteChecks {
   }
 
   /**
-   * Checks that the session may still make requests, and returns `ok` or the error.
+   * Checks whether the session may still make requests, and returns `ok` or an error code.
    *
-   * An unknown session may be accepted, because it could be a learner's local session. Set
-   * `mustBeGlobal` to refuse it, if the session will own an ephemeral znode. Local sessions can't
-   * own one, so the unknown session must have ended.
+   * A session that this member doesn't know may be accepted, because it could be a learner's local
+   * session. Set `mustBeGlobal` if the request creates an ephemeral znode. Local sessions can't own
+   * ephemeral znodes, so an unknown session must then have ended, and is refused.
    */
   checkSession(requester: Requester, mustBeGlobal: boolean = false): ErrorCode {
     if (requester.isInternal) return ErrorCode.ok
@@ -115,8 +115,9 @@ export class WriteChecks {
   }
 
   /**
-   * Returns the error for a session that this member doesn't know. The result is `ok` if the
-   * session may be a local session of the learner that forwarded the request.
+   * Returns the error code for a request from a session that this member doesn't know. If a learner
+   * forwarded the request, the session may be one of that learner's local sessions. In that case
+   * the code is `ok`.
    */
   #notFound({ sessionId, owner }: Requester): ErrorCode {
     const { quorum, sessions } = this.config

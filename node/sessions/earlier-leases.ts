@@ -24,16 +24,18 @@ interface Start {
 interface Statement {
   readonly unlistedEndMs: number
   /**
-   * What the member's last leader told it about leases. Undefined if the member has restarted, or
-   * if its last leader told it nothing.
+   * What the member knows from its last leader: that leader's epoch, and the time by which all
+   * leases from that epoch or earlier ones end. Undefined if the member has restarted, or if that
+   * leader sent no such information.
    */
   readonly informed: { readonly epoch: number; readonly endMs: number } | undefined
 }
 
 /**
  * The leases from earlier leaders that may still be valid. `holders` are the members that may have
- * one. Their leases are over when all of them have joined this leader, or at `holdersEndMs` at the
- * latest. Members that this leader doesn't know may have leases until `othersEndMs`.
+ * such a lease. Their leases are over when all of these members have joined this leader, or at
+ * `holdersEndMs` at the latest. Members that aren't in `holders` may have leases until
+ * `othersEndMs`.
  */
 interface Outstanding {
   readonly holders: readonly PeerId[]
@@ -42,18 +44,18 @@ interface Outstanding {
 }
 
 /**
- * Tells a new leader when the leases that earlier leaders granted have ended. A lease is a member's
+ * Tells a new leader when all leases that earlier leaders granted are over. A lease is a member's
  * time-limited permission to answer its clients. A member gives up its old lease before it joins
  * the new leader. So the leader can stop waiting when all members that may hold a lease have
- * joined. This class estimates the end in three ways, and uses the earliest result:
+ * joined. There are three ways to be sure, and the one that finishes first counts:
  *
  * 1. If the previous leader has joined, it names the members that hold its leases. Wait for those
  *    members. This applies whenever a leader has handed over its leadership.
- * 2. Assume that every member of the configuration holds a lease, and wait for all of them.
- *    Observers without a `server.N` entry may hold leases too, and the members that join report for
- *    how long.
- * 3. Wait for one lease length after the new leader began. No earlier leader has had a quorum since
- *    that moment, so no lease can last longer.
+ * 2. Wait until every member of the configuration has joined. Observers without a `server.N` entry
+ *    may hold leases too. The joining members report how long those leases may last, so also wait
+ *    that long.
+ * 3. Wait for the length of one lease, counted from the new leader's start. No earlier leader has
+ *    had a quorum since then, so no earlier lease can last longer.
  */
 export class EarlierLeases {
   readonly #start: Start
@@ -94,8 +96,9 @@ export class EarlierLeases {
       unlistedEndMs: endOf(notes['unlisted-lease']),
       informed: epoch === undefined ? undefined : { epoch, endMs: endOf(notes['known-lease']) },
     })
-    // Trust the member's list of lease holders only if the member led the immediately preceding
-    // epoch. If there was an epoch in between, its leader may have granted other leases.
+    // A former leader reports which members hold its leases. That list is complete only if it led
+    // the immediately preceding epoch. If there was an epoch in between, that epoch's leader may
+    // have granted other leases.
     if (notes['led-epoch'] === this.#start.epoch - 1) {
       this.#named = {
         holders: notes.holder ?? [],
@@ -104,8 +107,8 @@ export class EarlierLeases {
       }
     }
     const namedEndMs = this.#named === undefined ? FOR_EVER : this.#endOf(this.#named)
-    // Never set the end of the earlier leases to a time in the past. The joining member, which may
-    // be this leader itself, may have served clients under its old lease until this moment.
+    // The earlier leases can't have ended before `nowMs`. The member that is joining now may have
+    // served clients under its old lease until this moment. That member may be this leader itself.
     this.#endMs = Math.max(nowMs, Math.min(this.#endMs, namedEndMs, this.#endByStatements()))
   }
 
@@ -113,9 +116,9 @@ export class EarlierLeases {
     const { epoch, isQuorum, leaseMs, nowMs } = this.#start
     const all = [...this.#statements.values()]
     const known = all.flatMap(({ informed }) => informed ?? [])
-    // A member is called informed if its last leader told it about leases. The reports of
-    // uninformed members are only guesses. Ignore those reports if the uninformed voters can't form
-    // a quorum by themselves, because every earlier quorum then included an informed voter.
+    // A member is informed if its last leader told it about leases. An uninformed member can only
+    // guess how long leases last. Ignore those guesses if the uninformed voters are too few for a
+    // quorum. In that case, every earlier quorum included at least one informed voter.
     const isCovered = !isQuorum(id => this.#statements.get(id)?.informed === undefined)
     const counted = all.filter(({ informed }) => !isCovered || informed !== undefined)
     const othersEndMs = Math.max(...counted.map(({ unlistedEndMs }) => unlistedEndMs))

@@ -53,10 +53,10 @@ export class LeaderLeases {
       this.earlier.joined(id, notes, nowMs)
     }
     const lostMs = notes['lost-lease']
-    // The observer master has lost some observers, which may still be serving clients. To the
-    // leader, the sessions of those clients look like the master's own, because the master has
-    // reported them until now. So keep the master's sessions from expiring until the lease of the
-    // lost observers ends.
+    // The observer master has lost its connection to some observers, which may still be serving
+    // clients. The leader can't tell their sessions from the master's own sessions, because the
+    // master reported both together. So keep all sessions that the master has reported from
+    // expiring until the lease of the lost observers ends.
     if (lostMs !== undefined) {
       this.#keepSessions(link, learner, this.lost.add(notes.lost, nowMs + lostMs, nowMs))
     }
@@ -98,9 +98,9 @@ export class LeaderLeases {
   }
 
   /**
-   * Keeps the sessions that were reported over `link` from expiring while `lease` lasts. The
-   * members that hold the lease may still be serving those sessions, but can no longer tell the
-   * leader so.
+   * Delays the expiry of sessions until `lease` has ended. This applies to the sessions that the
+   * learner on `link` has reported. The members that hold `lease` may still be serving those
+   * sessions, but can no longer report them to the leader.
    */
   #keepSessions(link: number, { reportedToMs }: LearnerLease, lease: LostLease): void {
     for (const session of this.#options.sessions()) {

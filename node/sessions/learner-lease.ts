@@ -66,16 +66,16 @@ export class LearnerLease {
 
   /**
    * The latest time at which the learner is known to have been following the leader of the current
-   * epoch. So the learner had accepted no later epoch by that time.
+   * epoch. Up to that time, the learner can't have accepted a later epoch.
    */
   get followedAtMs(): number {
     return this.#followedAtMs
   }
 
   /**
-   * If the learner is an observer master, this is the latest time at which all its observers are
-   * known to have been following it. Every observer that the master last reported has answered a
-   * packet that was sent at this time or later.
+   * For an observer master, the latest time at which all its observers are known to have been
+   * following it. Each observer in the master's last report has proved that by answering a packet
+   * that was sent at this time or later.
    */
   get observedAtMs(): number {
     return this.#observedAtMs
@@ -90,7 +90,7 @@ export class LearnerLease {
     return this.#reportedToMs
   }
 
-  /** The time by which every lease on this link has ended. */
+  /** The time by which all leases that were granted to this learner will have ended. */
   get endMs(): number {
     const endMs = this.#heardAtMs + this.#leaseMs
     invariant(this.#grantedToMs <= endMs, 'a grantor waits for every lease that it has granted')
@@ -121,8 +121,9 @@ export class LearnerLease {
   }
 
   /**
-   * Records the answer to a ping. An observer master's answer also passes on the session activity
-   * that its observers reported earlier. `lagMs` is the age of the oldest of those reports.
+   * Records the learner's answer to a ping. If the learner is an observer master, its answer also
+   * lists the active sessions that its observers reported to it earlier. `lagMs` is the age of the
+   * oldest of those reports.
    */
   pingAnswered(clockMs: number | undefined, lagMs: number, nowMs: number): void {
     const sentAtMs = this.#pings.shift()

@@ -16,9 +16,9 @@ interface Led {
  */
 export class LeaseMemory {
   /**
-   * The time by which two kinds of leases will have ended: those that earlier leaders granted, and
-   * those of members without a `server.N` entry. This member reports the time to the next leader,
-   * which can't find members of the second kind in its configuration.
+   * The time by which two kinds of leases will have ended: leases that earlier leaders granted, and
+   * leases of members without a `server.N` entry. This member reports the time to the next leader.
+   * That leader can't learn of members without an entry from its own configuration.
    */
   #othersEndMs: number
   /**

@@ -33,8 +33,8 @@ export function sendWindowMs(timeoutMs: number, tickMs: number): number {
 
 /**
  * Returns how long a client must have been silent before the leader may expire its session. The
- * leader learns of the silence from its learners' reports. So a learner that has heard from a
- * client more recently knows that the session is alive, and needn't ask the leader.
+ * leader needs its learners' reports as proof of that silence. So if a learner has heard from a
+ * client within this time, it knows that the session is alive without asking the leader.
  */
 export function provenSilenceMs(timeoutMs: number): number {
   return timeoutMs / 2
@@ -57,10 +57,12 @@ export function moveTimeMs(timeoutMs: number, tickMs: number): number {
 export const RENEWAL_TICKS = 1.5
 
 /**
- * Returns how long a member may serve clients after the leader sent the last ping that a quorum has
- * answered. The result is syncLimit (at least three ticks) plus half a tick. The half tick is added
- * because a learner hears of the quorum's answer only with the next ping. So a learner keeps
- * serving for syncLimit after the last ping that it received, just as in Apache.
+ * Returns how long a member may serve clients without new proof that its leader has a quorum. The
+ * time counts from when the leader sent the last ping that a quorum answered.
+ *
+ * The result is syncLimit (at least three ticks) plus half a tick. The half tick is the time until
+ * the next ping, which tells the learners that a quorum has answered. So a learner keeps serving
+ * for syncLimit after the last ping that it received, just as in Apache.
  */
 export function serviceMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
@@ -81,9 +83,9 @@ export function leaseMs(syncLimitTicks: number, tickMs: number): number {
 }
 
 /**
- * Returns how long a member waits for its ended lease to be renewed before it disconnects the
- * sessions that own ephemeral znodes. Their clients then have the rest of `moveTimeMs` to reach
- * another member.
+ * Returns how long a member waits for a renewal after its lease has ended. After this time, the
+ * member disconnects the clients whose sessions own ephemeral znodes. The wait is shorter than
+ * `moveTimeMs`, so those clients still have time to reach another member.
  */
 export function renewalWaitMs(timeoutMs: number): number {
   return timeoutMs / 2

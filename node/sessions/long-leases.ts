@@ -2,9 +2,11 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { NEVER } from './lease-times.ts'
 
 /**
- * Decides when a leader may grant long session leases (docs/internals/sessions.md), which last for
- * the whole of syncLimit. Learners of version 0.2 need them. If such a learner gets a shorter
- * lease, it considers its leader outdated, and never tells a client that its session has expired.
+ * Decides when a leader may grant long leases. A learner answers the owners of ephemeral znodes
+ * only while it holds a lease from its leader (docs/internals/sessions.md). A long lease lasts for
+ * the whole of syncLimit. Learners that run zkcluster 0.2 need long leases. If such a learner gets
+ * a shorter one, it considers its leader outdated, and never tells a client that its session has
+ * expired.
  *
  * Before the leader grants a long lease, it announces to the other members that there will be long
  * leases. Otherwise one of them could tell the next leader that all leases were short, and the next
@@ -12,21 +14,22 @@ import { NEVER } from './lease-times.ts'
  */
 export class LongLeases {
   /**
-   * The members that still believe that all leases are short. A member is removed when it answers a
-   * packet that announces long leases.
+   * The members that were last told that all leases are short. A member is removed from this set
+   * when it answers a packet that announces long leases.
    */
   readonly #unaware = new Set<PeerId>()
   #shortAtMs = NEVER
   #endMs = NEVER
 
-  /** Records that a learner may hold a long lease until this time. */
+  /** Records that a learner may hold a long lease until `endMs`. */
   neededUntil(endMs: number): void {
     this.#endMs = Math.max(this.#endMs, endMs)
   }
 
   /**
-   * Returns whether a packet that is being sent to the member `to` must announce long leases. If it
-   * needn't, this method records that `to` now expects only short leases.
+   * Call this before a packet is sent to the member `to`. Returns true if the packet must announce
+   * that the leader may grant long leases. If the result is false, this method also records that
+   * `to` now expects only short leases.
    */
   announce(to: PeerId | undefined, nowMs: number): boolean {
     if (nowMs < this.#endMs) return true
@@ -40,9 +43,9 @@ export class LongLeases {
   }
 
   /**
-   * Checks whether a long lease may be granted. The other members must first have been told that
-   * there will be long leases. `confirmedAtMs` is the time at which we sent the last packet that a
-   * quorum has answered.
+   * Checks whether a long lease may be granted. That requires the other members to have received
+   * the announcement that there will be long leases. `confirmedAtMs` is the time at which the
+   * leader sent the newest packet that a quorum has answered.
    */
   mayGrant(confirmedAtMs: number): boolean {
     return this.#unaware.size === 0 && confirmedAtMs > this.#shortAtMs

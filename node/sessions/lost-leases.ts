@@ -32,9 +32,9 @@ export class LostLeases {
 
   /**
    * Records that `member` is connected: it has answered a packet that was sent at `sinceMs`, and
-   * its link is still open. A member gives up its lease before it opens a new link. So `member` is
-   * removed from each lease that was lost before `sinceMs`. It isn't removed from a lease that was
-   * lost later, because the answer may have come over a link that is older than that lease's link.
+   * its link is still open. A member gives up its lease before it opens a new link. So `member` no
+   * longer holds any lease whose link closed before `sinceMs`. It may still hold a lease whose link
+   * closed later, because the answer may have come over an even older link.
    */
   present(member: PeerId, sinceMs: number, nowMs: number): void {
     for (const lease of this.#leases) {

@@ -42,8 +42,8 @@ export class ObserverLeases {
   takeReport(nowMs: number): PingNotes {
     let lagMs = 0
     for (const observer of this.#present.keys()) {
-      // Treat an observer as lost as soon as its lease ends. Waiting for its link to close would
-      // take syncLimit, which may be far longer than the lease.
+      // Treat an observer as lost as soon as its lease ends. Its link would close only after
+      // syncLimit, which may be far longer than the lease.
       if (observer.sendsNotices && observer.endMs <= nowMs) this.lose(observer)
       else lagMs = Math.max(lagMs, nowMs - observer.followedAtMs)
     }

@@ -33,7 +33,10 @@ export class Session {
   isCloseAsked = false
   /** Writes of a local session that this member has forwarded and that are not committed yet. */
   writesForwarded = 0
-  /** On a learner, true if it has heard from the session since its last report to the leader. */
+  /**
+   * True if this member is a learner and has heard from the client since it last reported its
+   * active sessions to the leader.
+   */
   isTouched = false
   /**
    * The session's expiry bucket, which is a monotonic time in milliseconds and a multiple of the
@@ -91,7 +94,10 @@ export class SessionTracker {
   readonly #tickMs: number
   readonly #sessions = new Map<SessionId, Session>()
   readonly #buckets = new Map<number, Set<Session>>()
-  /** The expiry time of the next bucket of sessions. All earlier buckets are already due. */
+  /**
+   * Sessions are grouped into buckets by their expiry time. This is the time of the first bucket
+   * that isn't due yet.
+   */
   #nextBucketMs: number
 
   constructor(tickMs: number, nowMs: number) {
@@ -139,8 +145,8 @@ export class SessionTracker {
   }
 
   /**
-   * Restarts the timeout, because the client was heard from. This is cheap if the session stays in
-   * its bucket.
+   * Restarts the session's timeout, because the client was heard from. Expiry times are rounded up
+   * to whole ticks, and the call is cheap if the rounded time doesn't change.
    */
   touch(session: Session, nowMs: number): void {
     session.heardAtMs = nowMs

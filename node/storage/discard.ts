@@ -13,8 +13,8 @@ import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 import { scanLogs } from './txn-log.ts'
 
 /**
- * Loads the database exactly as it was at `at`. Returns undefined if the files can't produce that
- * state.
+ * Loads the database exactly as it was at the zxid `at`. Returns undefined if the snapshots and
+ * logs on disk can't produce that state.
  */
 export async function databaseAt(
   options: RecoveryOptions,

@@ -4,9 +4,9 @@
  */
 const LEAST_RUN = 32
 /**
- * The event loop may block on a write only after this many consecutive writes have contained a
- * single entry each. Writes with several entries show that the member is busy, so other requests
- * would probably arrive while the event loop is blocked.
+ * The event loop may block on a log write only if at least this many writes in a row contained just
+ * one transaction each. Writes with several transactions show that the member is busy, so other
+ * requests would probably arrive while the event loop is blocked.
  */
 const LEAST_LONE_RUN = 16
 const LONGEST_RUN: number = 1 << 16
@@ -15,8 +15,9 @@ const LONGEST_RUN: number = 1 << 16
  */
 const OUTLIER_FACTOR = 10
 /**
- * `isQuick` is true while the average write takes less than `quickMs` times this factor. With disks
- * that fast, a commit gets no faster if the proposal is sent to more members than a quorum needs.
+ * A disk counts as almost instant (`isQuick`) while its average write takes less than `quickMs`
+ * times this factor. With disks that fast, sending a proposal to more members than a quorum doesn't
+ * speed up the commit.
  */
 const EVEN_FACTOR = 4
 /** Weight of the newest write in the average. */
@@ -49,8 +50,9 @@ export class DiskPace {
   }
 
   /**
-   * Whether the disk is so quick that a commit would hardly get faster if more members than a
-   * quorum logged the proposal.
+   * Whether a sync on this disk is almost instant. With such disks, a leader needs to send each
+   * proposal only to a quorum, because sending it to more followers would hardly speed up the
+   * commit.
    */
   get isQuick(): boolean {
     return this.#averageMs < this.#quickMs * EVEN_FACTOR

@@ -98,9 +98,9 @@ export class DiskRecords {
   }
 
   /**
-   * Durably writes the file `lineage`, which has one entry (a term) for each epoch of this member's
-   * history. The file omits the last zxid of the newest term, so a change of that zxid alone causes
-   * no write.
+   * Durably writes the file `lineage`, which has one entry for each epoch of this member's history.
+   * The write is skipped if the content is unchanged. The file omits the last zxid of the newest
+   * epoch, so further transactions in that epoch don't change it.
    */
   descendFrom(lineage: Lineage): Promise<void> {
     return this.#inTurn(async () => {
@@ -113,9 +113,9 @@ export class DiskRecords {
 
   /**
    * Records in the file `lastCommitted` that everything up to `committed` is durable in the log.
-   * This also removes the file `incomplete`, because the log no longer lacks any transaction.
-   * `lastCommitted` is flushed to disk only for the first zxid that is recorded in each epoch.
-   * Clients never wait for these file writes.
+   * This also removes the marker file `incomplete`, because the log no longer lacks any
+   * transaction. Only the first value in each epoch is flushed to disk at once. Clients never wait
+   * for these file writes.
    */
   remember(committed: Zxid, lineage?: Lineage): void {
     if (this.#committed === committed && !this.#isIncomplete) return
@@ -156,10 +156,11 @@ export class DiskRecords {
   }
 
   /**
-   * Compares this class's files with `last`, the last zxid in the log. If `last` is before the zxid
-   * in `lastCommitted`, the log has lost the transactions in between. If `last` is in a later epoch
-   * than any in the files, Apache has run on this directory since they were written. The ensemble
-   * id then loses its mark as final (the lowest bit), so a leader may choose another id.
+   * Compares the files `lastCommitted` and `lineage` with `last`, the last zxid in the log. If
+   * `last` is before the zxid in `lastCommitted`, the log has lost the transactions in between. If
+   * `last` is in a later epoch than both files know of, Apache has run on this directory since they
+   * were written. The ensemble id is then made provisional by clearing its lowest bit, so that a
+   * leader may choose another id.
    */
   async compareWith(last: Zxid): Promise<void> {
     const recorded = [this.#committed, this.#lineage.terms.at(-1)?.last]

@@ -58,9 +58,9 @@ export interface Disk {
   /** Creates or replaces the file. With `sync`, its bytes are durable when the promise resolves. */
   writeFile(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**
-   * Overwrites the first bytes of the file and leaves the rest; creates a missing file. It is meant
-   * for small records that change often. If the write was not synced, a power loss may leave the
-   * old bytes.
+   * Overwrites the first bytes of the file, and leaves the rest unchanged. Creates the file if it
+   * is missing. This is meant for small records that change often. Without `sync`, the file may
+   * still have its old bytes after a power loss.
    */
   overwrite(file: string, bytes: Uint8Array, options: { readonly sync: boolean }): Promise<void>
   /**

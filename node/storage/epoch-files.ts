@@ -22,9 +22,10 @@ export interface Epochs {
 }
 
 /**
- * A member that has lost its acceptedEpoch file has to guess the value. It adds this number to the
- * latest epoch that it knows of. A guess that is too low would be dangerous. The member could then
- * accept one epoch from two different leaders, and both leaders could commit transactions.
+ * A member that has lost its acceptedEpoch file has to guess which epoch it last accepted. Its
+ * guess is the latest epoch that it knows of, plus this number. The number is large because a low
+ * guess is dangerous. The member could then accept the same epoch from two different leaders, and
+ * both leaders could commit transactions.
  */
 const EPOCHS_FORGOTTEN_MAX = 10_000
 
@@ -141,7 +142,8 @@ export async function loadEpochs(
   const isBehind = current !== undefined && current < epochOf(lastZxid)
   const isPromised = accepted !== undefined && accepted >= epochOf(lastZxid)
   // A crash may have left `currentEpoch.tmp` half written, and reading it could then fail. So read
-  // that file only if `judgeEpochs` needs its value.
+  // that file only if `judgeEpochs` needs it, which is when neither epoch file has reached the
+  // epoch of the last transaction.
   const interrupted =
     isBehind && !isPromised ? await readEpoch(disk, dir, `${EPOCH_FILES.current}.tmp`) : undefined
   const verdict = judgeEpochs({ accepted, current, interrupted }, lastZxid)

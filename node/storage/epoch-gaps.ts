@@ -4,12 +4,14 @@
  *
  * The tree digests in the log do reveal the gap. Suppose the replayed tree matches the digest at
  * the end of an epoch, but matches no later digest. Then the next epoch began with a different
- * tree, so transactions are missing. If even one later digest matches, no gap is reported. Either
- * the digests before it were themselves wrong, or the tree has reached the right state anyway.
+ * tree, so transactions are missing. No gap is reported if the tree matches a later digest again.
+ * Such a match means that the mismatching digests were wrong, or that the tree has reached the
+ * right state anyway.
  *
- * A tree that was loaded from a fuzzy snapshot can't match any digest until the replay reaches the
- * transaction at which the snapshot was finished. If the log skips that transaction, a gap is
- * suspected too, and later digests must disprove it.
+ * A snapshot is fuzzy, because transactions continue while it is written. A tree that was loaded
+ * from it can't match any digest until the last of those transactions has been replayed. If the log
+ * skips that transaction, a gap is suspected too. The gap is then reported unless the tree matches
+ * a later digest.
  */
 import { epochOf, hex, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -44,23 +46,28 @@ export class EpochGaps {
   #seam: Seam | null = null
   #isWrong = false
 
-  /** The zxid at which the loaded fuzzy snapshot was finished, or 0 if that is unknown. */
+  /**
+   * The tree's last zxid at the time when the loaded snapshot had been completely written, or 0 if
+   * unknown. The snapshot is fuzzy, so the tree is exact only after the replay has reached this
+   * zxid.
+   */
   readonly #exactAt: Zxid
   /**
-   * A zxid at which the member was serving clients, or 0 if none is known. From this zxid on, the
-   * tree must match the digests in the log.
+   * A zxid that the member had reached while it was serving clients, or 0 if none is known. The
+   * member's tree was exact at that point, so the replayed tree must match the log's digests from
+   * this zxid on.
    */
   readonly #servedZxid: Zxid
   /**
-   * True while no digest has confirmed a tree that came from a leader. A snapshot that was received
-   * from a leader contains no digest. The field becomes false as soon as the tree matches a digest
-   * in the log.
+   * True if the tree was loaded from a snapshot that a leader sent, and hasn't been verified yet.
+   * Such a snapshot contains no digest. The field becomes false as soon as the tree matches a
+   * digest in the log.
    */
   #isUnproven: boolean
 
   /**
-   * `emptyDigest` is the digest of a tree without transactions. `RecoveryOptions` explains
-   * `servedZxid`.
+   * `emptyDigest` returns the digest of a tree to which no transaction has been applied. For
+   * `servedZxid`, see the field `#servedZxid`.
    */
   constructor(
     database: Database,
@@ -79,8 +86,8 @@ export class EpochGaps {
   /** Call this before the transaction is applied. */
   before({ zxid, offset, file }: LogRecord): void {
     const after = this.#database.lastZxid
-    // Check only the first record of each file. A gap between epochs can go unnoticed only if a
-    // whole file is lost. Any other loss leaves visible damage in a file.
+    // Look for a gap only before the first record of a file. A gap between epochs can go unnoticed
+    // only if a whole file is lost. A loss inside a file leaves that file visibly damaged.
     if (offset !== LOG_HEADER_BYTES || epochOf(zxid) === epochOf(after)) return
     if (this.#seam !== null) return
     const isEndSkipped = after < this.#exactAt && this.#exactAt < zxid
@@ -110,9 +117,10 @@ export class EpochGaps {
   end(): void {
     if (this.#seam === null || !this.#isWrong) return
     const { after, next, file } = this.#seam
-    // If a member crashed while it was synchronising, its snapshot may contain changes that its log
-    // doesn't have yet. The digests then mismatch even if no transaction is missing. In that case,
-    // report a gap only if the member has served clients since the suspected gap.
+    // If a member crashed while it was synchronising, the snapshot from its leader may contain
+    // changes that its log doesn't have yet. The digests then differ even if no transaction is
+    // missing. So if the tree from such a snapshot has never matched a digest, report a gap only if
+    // the member has served clients since the suspected gap.
     const hasServed = next <= this.#servedZxid && this.#servedZxid <= this.#database.lastZxid
     if (this.#isUnproven && !hasServed) return
     const what = `${hex(next)} follows ${hex(after)}, but not this tree: transactions are missing`

@@ -1,8 +1,8 @@
 /**
  * The file `lastLogged` records the newest zxid in a standalone server's log. The file is stored
- * next to the snapshots, so that it survives if the log's volume is lost (`lost-log.ts`). The file
- * `lastCommitted` can't serve this purpose, because elections treat it as proof that the data comes
- * from an ensemble.
+ * next to the snapshots, so that it survives if the log's volume is lost (`lost-log.ts`). Ensemble
+ * members keep a similar record in the file `lastCommitted`. A standalone server must not write
+ * that file, because an election would then assume that the data comes from an ensemble.
  */
 import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
@@ -68,7 +68,8 @@ export class LastLogged {
 
   /**
    * Writes the file. A failed write doesn't stop the server, because the file is allowed to lag
-   * behind the log. The only harm is that losing the newer transactions would go unnoticed.
+   * behind the log. The only harm is that the server wouldn't notice if the log lost transactions
+   * that are newer than the zxid in the file.
    */
   #write(sync: boolean): Promise<void> {
     const { disk, dirs, log } = this.#options

@@ -1,13 +1,16 @@
-/** The text of the file `lineage` (disk.md "Files of zkcluster"). */
+/**
+ * Prints and parses the file `lineage`, which records a member's recent epochs and its last
+ * recovery (disk.md "Files of zkcluster").
+ */
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
 import type { Lineage, Recovery, RecoveryScope, Term } from '../../lib/wire/disk-report.ts'
 import { epochOf, hex, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 
 /**
- * Returns the text of the file `lineage`. Each `term` line holds the last zxid of one epoch. The
- * newest epoch is an exception: the counter of its zxid is written as 0, because its last zxid can
- * be read from the transaction log.
+ * Returns the text of the file `lineage`. Each `term` line holds the last zxid of one epoch. For
+ * the newest epoch, the zxid is written with the counter 0, because the real last zxid can be read
+ * from the transaction log.
  */
 export function printLineage({ terms, recovery }: Lineage): string {
   const lines = terms.map(({ last, timeMs, checksum, headerChecksum = '' }, at) => {

@@ -3,9 +3,9 @@
  * (quorum.md "DIFF, TRUNC or SNAP"). The log is read in slices while new entries are appended.
  *
  * The reader never returns transactions with a gap between them (ZOOKEEPER-2846, 2418). Within an
- * epoch, the zxid counters reveal a gap. Between epochs, the sign of a gap is a snapshot whose zxid
- * lies between two consecutive log records. Such a snapshot exists only if the member received a
- * SNAP instead of the transactions in between.
+ * epoch, the zxid counters reveal a gap. At a change of epoch they don't, so the reader looks for a
+ * snapshot whose zxid lies between the two log records. Such a snapshot shows that the member
+ * received a SNAP, and never logged the transactions in between.
  */
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
@@ -28,8 +28,8 @@ interface LogCursorSlice {
   /** The zxid of the transaction that comes just before `entries` in the log. */
   readonly base: Zxid
   /**
-   * The log entry of the transaction `base`. It is present only if `base` equals the option
-   * `after`, the last transaction that the learner already has.
+   * The log entry with the zxid `base`. It is present only if that is the learner's last
+   * transaction (`LogCursorOptions.after`).
    */
   readonly baseEntry?: Uint8Array | undefined
   readonly entries: readonly LogCursorEntry[]
@@ -95,7 +95,7 @@ export class LogCursor {
     )
   }
 
-  /** Why the last `next` returned nothing. */
+  /** The reason why the last call of `next` returned undefined. */
   get problem(): string | undefined {
     return this.#problem
   }

@@ -35,8 +35,8 @@ export async function readLogLocation({ disk, dirs }: Options): Promise<string |
 }
 
 /**
- * Records the current location. A failure is only logged, because an outdated record just makes the
- * next start more careful.
+ * Writes the current folder of the transaction log to the file `logLocation`. A failure is only
+ * logged. If the file is outdated, the next start merely makes extra checks for lost log files.
  */
 export async function recordLogLocation(options: Options): Promise<void> {
   const { disk, dirs, log } = options

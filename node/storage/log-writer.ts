@@ -53,8 +53,8 @@ export interface LogWriterOptions extends LogConfig {
   readonly lastZxid: Zxid
   readonly clock: Clock
   /**
-   * While this returns true, the writer doesn't block the event loop with a synchronous write, even
-   * if the disk has been fast.
+   * The writer may write synchronously when the disk has been fast. While this function returns
+   * true, it never does, so it doesn't block the event loop.
    */
   readonly mustNotBlock?: () => boolean
   /**
@@ -75,9 +75,9 @@ export interface LogWriterOptions extends LogConfig {
    */
   readonly onFailure: (error: StorageError) => void
   /**
-   * Called when the disk is full. Resolves to whether the same bytes should be written again. It
-   * may resolve at once, or only when the disk has space again. Until then nothing is written or
-   * reported.
+   * Called when a write fails because the disk is full. Resolves to true if the write should be
+   * repeated. The promise may stay pending until the disk has space again. While it is pending, the
+   * writer neither writes nor reports anything.
    */
   readonly reclaimSpace?: () => Promise<boolean>
   /**
@@ -118,7 +118,7 @@ class Batch {
 interface OpenFile {
   readonly handle: LogFile
   readonly path: string
-  /** Offset of the next byte. */
+  /** The offset in the file at which the next byte will be written. */
   position: number
   /** The size of the file, including its padding. */
   size: number
@@ -233,8 +233,8 @@ export class LogWriter {
 
   readonly #laterIsNow = (): void => {
     this.#later = undefined
-    // The `waitedMs` that is passed to `onWrite` counts from now, because no client has been
-    // waiting for these entries.
+    // No client has been waiting for these entries, so don't include the delay so far in the
+    // waiting time that is reported to `onWrite`.
     this.#filling.beganMs = this.#options.clock.monotonicMs()
     this.#writeWhatWaits()
   }
@@ -262,9 +262,9 @@ export class LogWriter {
   }
 
   /**
-   * Writes synchronously, blocking the event loop. An asynchronous write has to be handed to
-   * another thread, which must then wake up the event loop. For a write with one entry, those two
-   * steps are half of the cost.
+   * Writes synchronously, blocking the event loop. This avoids handing the write to another thread
+   * and waking up the event loop afterwards. For a single entry, those two steps would be half of
+   * the write's cost.
    */
   #writeNow(file: OpenFile): void {
     const { clock } = this.#options
@@ -467,8 +467,8 @@ export class LogWriter {
   }
 
   /**
-   * Starts a new file if the current one is too large. It does nothing if an entry that is waiting
-   * to be written will start a new file anyway.
+   * Makes the next append start a new file, because the current file is too large. Does nothing if
+   * one of the unwritten entries already starts a new file.
    */
   #rollForSize(): void {
     if (this.#filling.segments.every(segment => segment.newFile === null)) this.#rollNext = true

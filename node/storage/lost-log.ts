@@ -19,9 +19,9 @@ export const RECOVER_MARKER = 'recover'
 /**
  * Checks whether the transaction log was lost. Returns a description of the loss, or undefined if
  * no transaction is known to be lost. `acknowledged` is the newest acknowledged zxid, according to
- * a file in `dataDir`. Call this before the function `recover`, which creates the log's folder.
- * Rejects with StorageError if `dataLogDir` was removed from zoo.cfg, and the log is still in that
- * folder.
+ * a file in `dataDir`. Call this before `recover()`, because that function creates the log's
+ * folder. Rejects with StorageError if `dataLogDir` was removed from zoo.cfg while the log is still
+ * in the former `dataLogDir`.
  */
 export async function findLostLog(
   options: RecoveryOptions,
@@ -34,15 +34,15 @@ export async function findLostLog(
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
   const former = await readLogLocation(options)
   if (exists && former === dirs.logs) return undefined
-  // In the next two cases, don't report a loss. The function `recover` will stop the member from
-  // starting, and has a more precise message.
+  // In the next two cases, `recover()` will stop the member from starting anyway, with a more
+  // precise message. So don't report a loss here.
   if (!exists && !createDirs) return undefined
   if (isSeparate && (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)
   if (snapshot === undefined) return undefined
   const hasLogs = (await listLogs(disk, dirs.logs)).length > 0
-  // If the log's former location wasn't recorded, suspect a loss only if the log folder is inside
-  // `dataDir` and has no log files. That is what we find if someone removed `dataLogDir` from
+  // If no file records where the log was at the last start, suspect a loss only if the log folder
+  // is inside `dataDir` and has no log files. That is the result of removing `dataLogDir` from
   // zoo.cfg during an upgrade.
   if (exists && former === undefined && (isSeparate || hasLogs)) return undefined
   if (!isSeparate && !hasLogs && former !== undefined) await refuseAbandoned(options, former)
@@ -56,8 +56,8 @@ export async function findLostLog(
     return `writes up to zxid ${hex(acknowledged)} were acknowledged, but ${found}${change}`
   }
   // If Apache wrote this directory, no file records the last acknowledged zxid, so we can't prove a
-  // loss. A snapshot without a log may also be a restored backup. But that is unlikely if the only
-  // snapshot is the initial, empty one, so warn in that case.
+  // loss. A snapshot without a log may simply be a restored backup. But nobody is likely to restore
+  // the empty snapshot that a first start writes. So warn if that is the only snapshot.
   if (!exists && snapshot.zxid === NO_ZXID) {
     log.warn('dataDir has been used before, but dataLogDir is new', {
       advice: `Any earlier writes are missing. Keep ${dirs.marker} on a persistent volume (${LOST_LOG_PAGE})`,
@@ -67,10 +67,10 @@ export async function findLostLog(
 }
 
 /**
- * Stops the member from starting if the transaction log is still in its former folder. This applies
- * even if the member could get the data from its leader. If the member started, it would begin a
- * second log in `dataDir`. It would then fail to start once someone puts `dataLogDir` back into
- * zoo.cfg.
+ * Stops the member from starting if `dataLogDir` was removed from zoo.cfg, but the transaction log
+ * is still in that folder. This applies even if the member could get the data from its leader. If
+ * the member started, it would begin a second log in `dataDir`. That second log would make the next
+ * start fail once someone puts `dataLogDir` back.
  */
 async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
   // If the old folder can't be read any more, treat the transaction log in it as lost.

@@ -64,9 +64,9 @@ export async function purgeBefore(
 
 /**
  * Lists the files to remove, in an order that is safe if the purge is interrupted. Snapshots come
- * before logs, so that no snapshot remains whose log is gone. A starting member would fall back to
- * such a snapshot if it couldn't load the newer ones. Snapshots and logs are each listed oldest
- * first, so that there is no gap between the remaining logs.
+ * before logs, so that every remaining snapshot still has its logs. That matters because a starting
+ * member falls back to an old snapshot if it can't load the newer ones. Snapshots and logs are each
+ * listed oldest first, so that there is no gap between the remaining logs.
  */
 async function notNeeded(
   disk: Disk,

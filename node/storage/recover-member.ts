@@ -36,9 +36,9 @@ export async function recoverMember(
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLogLocation(options)
-      // After a loss of transactions, the file `hole` holds a zxid that the member's history must
-      // reach again. Ignore the file if the recovered log already reaches that zxid. That happens
-      // when an administrator has put a missing log file back.
+      // After transactions were lost, the file `hole` holds a zxid that comes after the lost ones.
+      // Ignore the file if the recovered log reaches that zxid, because nothing is missing any
+      // more. That happens when an administrator has put a missing log file back.
       const hole = await readHole(disk, dirs.snapshots)
       const isOpen = hole !== undefined && hole > recovered.lastZxid
       return { ...recovered, holeUpTo: isOpen ? hole : undefined }
@@ -113,8 +113,9 @@ async function giveUp(
   await setAside(options, reason)
   if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
   if (lostFrom !== undefined) {
-    // Find out how far the lost history reached. Apache doesn't record the last committed zxid in
-    // its data directory. If that record is missing, use the zxids in the file names instead.
+    // Find out how far the history reached before the loss. Use the last committed zxid if it is
+    // recorded on disk. A data directory written by Apache has no such record, so use the zxids in
+    // the file names instead.
     const files = [
       ...(await listLogs(disk, dirs.logs)),
       ...(await listSnapshots(disk, dirs.snapshots)),

@@ -153,8 +153,8 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
 
 /**
  * Throws if any snapshot exists, even an incomplete one. A snapshot proves that there was data, so
- * the member must not start with an empty tree. Apache does start with an empty tree in this case.
- * A snapshot of zxid 0 is ignored, because it comes from an interrupted first start.
+ * the member must not start with an empty tree, although Apache would. A snapshot with the zxid 0
+ * is ignored, because it comes from an interrupted first start.
  */
 async function refuseRemains({ disk, dirs }: RecoveryOptions): Promise<void> {
   const [newest] = await listSnapshots(disk, dirs.snapshots)
@@ -320,8 +320,8 @@ class Replay {
     }
     const { database } = this.#base
     const previous = database.lastZxid
-    // Skip records that the database already has. A record with the database's last zxid is the
-    // transaction that was applied last. Applying an older record again would undo newer changes.
+    // Skip the records up to and including the database's last zxid, because they have already been
+    // applied. Applying one of them again would undo newer changes.
     if (record.zxid <= previous) return true
     if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)

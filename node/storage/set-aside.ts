@@ -26,7 +26,7 @@ const FOLDER = 'set-aside'
 const ABOUT = 'about.txt'
 const NOTES: readonly string[] = [...Object.values(EPOCH_FILES), ...Object.values(RECORD_FILES)]
 
-/** The files on one volume, and the directory for their copies. */
+/** The files to set aside on one volume. `under` is the directory that receives their copies. */
 interface Place {
   readonly dir: string
   readonly under: string
@@ -144,8 +144,9 @@ async function keep(disk: Disk, { dir, under, files }: Place, name: string): Pro
 }
 
 /**
- * Whether a folder holds these files already. Without this check, a member that keeps crashing
- * before it truncates its data would make another copy each time.
+ * Checks whether the set-aside folder `name` already has identical copies of all files in `places`.
+ * Without this check, a member that keeps crashing before it truncates its data would make another
+ * copy each time.
  */
 async function holdsAll(disk: Disk, places: readonly Place[], name: string): Promise<boolean> {
   for (const { under, files } of places) {

@@ -22,19 +22,22 @@ export const RECORD_FILES = {
    */
   committed: 'lastCommitted',
   /**
-   * The recent epochs of the history, and its last recovery from a lost quorum (see `Lineage`). The
-   * file is replaced atomically and in the background. The member waits for the write only during a
-   * recovery.
+   * The recent epochs of the member's history, and the last time that the ensemble was recovered
+   * after losing its quorum (see `Lineage`). The file is replaced atomically and in the background.
+   * The member waits for the write only during such a recovery.
    */
   lineage: 'lineage',
   /**
-   * Says why transactions are missing. The file is created atomically when transactions are lost,
-   * and is removed after a leader has sent them again.
+   * Marks the member's data as lacking transactions, and holds the reason. The file is created
+   * atomically when transactions are lost, and is removed after a leader has sent them again.
    */
   incomplete: 'incomplete',
 } as const
 
-/** The files that describe only this member's disk or its surroundings. */
+/**
+ * The files that describe this particular disk and its setup, rather than the ensemble that the
+ * data belongs to.
+ */
 export const LOCAL_FILES = {
   /**
    * Records that transactions are missing from the middle of the log. It holds a zxid that comes

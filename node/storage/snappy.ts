@@ -50,8 +50,8 @@ export function snappyCompress(
     const candidate = table[slot]!
     table[slot] = position
     if (candidate === -1 || wordAt(source, candidate) !== word) {
-      // Skip ahead faster the longer no match is found, so that incompressible data takes little
-      // time.
+      // After every 32 failed searches for a match, increase the step by one byte. That way,
+      // incompressible data takes little time.
       position += misses++ >> 5
       continue
     }

@@ -38,8 +38,8 @@ export const SNAPPY_MAGIC: readonly number[] = [0x82, 0x53, 0x4e, 0x41, 0x50, 0x
 export const GZIP_MAGIC = [0x1f, 0x8b] as const
 
 /**
- * The digest in a snapshot, and the zxid at which it was taken. Once the log is replayed up to that
- * zxid, the tree must match the digest.
+ * The tree digest that a snapshot stores, and the zxid at which the digest was computed. After the
+ * log has been replayed up to that zxid, the tree must match the digest.
  */
 export interface DigestPoint {
   readonly zxid: Zxid

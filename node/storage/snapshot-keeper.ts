@@ -10,15 +10,16 @@ import { SnapshotSchedule } from './snapshot-schedule.ts'
 import { filesFrom } from './txn-log.ts'
 
 /**
- * A restart should have to replay at most this many log files after the newest snapshot. They are
- * the file that was in use when the snapshot began, and the next one. Cleanup scripts that keep
- * only the newest few snapshots and logs rely on this limit.
+ * A restart should have to replay at most this many log files after the newest snapshot. The two
+ * files are the one that was in use when the snapshot began, and the one after it. Cleanup scripts
+ * that keep only the newest few snapshots and logs rely on this limit.
  */
 const LOGS_PER_SNAPSHOT_MAX = 2
 
 /**
- * A snapshot of at least this size waits for its turn, so that members don't all write at once. A
- * smaller one is written almost instantly.
+ * Before a member writes a snapshot of at least this size, it waits for its turn, so that members
+ * don't all write at once. A smaller snapshot needs no such coordination, because it is written
+ * almost instantly.
  */
 const TURN_FROM_BYTES: number = 8 << 20
 /**
@@ -121,15 +122,15 @@ export class SnapshotKeeper {
    */
   #isDue = false
   /**
-   * True if the next snapshot will show the tree at a single moment (`isStill`), and false if it
-   * will be fuzzy. Either kind can fail with `TooManyChanges`, but under different patterns of
-   * writes. So after such a failure, the other kind is tried next.
+   * The kind of the next snapshot. If true, it will show the tree at a single moment (`isStill`).
+   * If false, it will be fuzzy. Both kinds can fail with `TooManyChanges`, but writes that make one
+   * kind fail may not affect the other. So after such a failure, the other kind is tried.
    */
   #isNextStill = false
   #waitsSinceMs: number | undefined = undefined
   /**
-   * The last zxid in the transaction log when the log was reopened after a start or a truncation.
-   * The entry after this zxid begins a new log file, even though no snapshot was taken.
+   * The log is reopened after a start or a truncation, and then continues in a new file even though
+   * no snapshot was taken. This is the log's last zxid at that moment.
    */
   #reopenedAt: Zxid | undefined = undefined
   /**
@@ -185,9 +186,9 @@ export class SnapshotKeeper {
 
   /**
    * Counts an appended transaction, and starts a snapshot if one is due. If the tree is large, the
-   * snapshot is put off until the log is as large as the tree. Otherwise a busy member would write
-   * the same znodes again and again. The delay costs little at the next start, because replaying
-   * such a log takes no longer than reading the snapshot.
+   * snapshot is put off until the log has grown by about the size of the tree. Otherwise a busy
+   * member would keep writing snapshots of the same znodes. The longer log adds little to the next
+   * start, because replaying it takes no longer than reading the snapshot.
    *
    * A new log file is started only when the snapshot is complete. So no log file is added for a
    * snapshot that is put off, fails or is cancelled.
@@ -271,8 +272,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Starts a snapshot if one is due (`#isDue`) or required (`#isRequired`), and if it is this
-   * member's turn to write one.
+   * Starts a snapshot if one is needed and it is this member's turn to write one. A snapshot is
+   * "due" if the log has grown enough (`#isDue`). It can also be "required" for another reason
+   * (`#isRequired`).
    *
    * For example, a snapshot is required if the process had to replay many transactions when it
    * started. The snapshot makes the next start shorter. If a change of roles cancels a required
@@ -351,8 +353,8 @@ export class SnapshotKeeper {
     this.#isRequired ||= this.#isDue
     this.#isDue = false
     await this.#removal?.catch(() => undefined)
-    // Loop, because a caller of `take` that was waiting for the cancelled snapshot immediately
-    // starts another one.
+    // One cancellation may not be enough. A call of `take` may be waiting for the running snapshot
+    // to end, and then starts another one at once.
     while (this.#running !== undefined) {
       this.#running.cancel()
       await this.#running.done.catch(() => undefined)

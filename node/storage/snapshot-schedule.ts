@@ -5,8 +5,9 @@ const SNAP_COUNT_MIN = 2
 const RANDOM_BELOW_MAX = 2 ** 31
 
 /**
- * Decides when a snapshot is due. The threshold is half of each limit plus a random amount, so that
- * the members of an ensemble do not all write at once.
+ * Decides when a snapshot is due, from the number and the total size of the transactions since the
+ * last one. Each threshold is chosen at random between half of its configured limit and the full
+ * limit. That way, the members of an ensemble don't all write a snapshot at once.
  */
 export class SnapshotSchedule {
   readonly #snapCount: number

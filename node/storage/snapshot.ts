@@ -87,10 +87,10 @@ export class SnapshotCancelled extends Error {
 
 /**
  * Thrown when so many znodes change during a snapshot that the member would run out of memory.
- *
- * - If the option `isStill` is set, the member keeps the old values of changed znodes in memory
- *   while it writes the snapshot.
- * - Otherwise the snapshot is fuzzy, and contains some values that are newer than its zxid. These
+ * Changes cost memory in both kinds of snapshot:
+ * - With the option `isStill`, the member keeps the old values of changed znodes in memory while it
+ *   writes the snapshot.
+ * - Without it, the snapshot is fuzzy, and contains some values that are newer than its zxid. These
  *   values need extra memory at the member's next start, while it replays the log.
  */
 export class TooManyChanges extends SnapshotCancelled {
@@ -99,9 +99,9 @@ export class TooManyChanges extends SnapshotCancelled {
 }
 
 /**
- * A snapshot being written. Unless `isStill` is set, the snapshot is fuzzy. It is named after the
- * zxid at the moment of `startSnapshot`, but it is written in slices of a few milliseconds, and the
- * tree keeps changing between them.
+ * A snapshot that is being written. Its file is named after the tree's zxid at the call of
+ * `startSnapshot`. The file is written in steps of a few milliseconds, and the tree keeps changing
+ * between the steps. So the snapshot is fuzzy, unless the option `isStill` is set.
  */
 export interface SnapshotWrite {
   readonly zxid: Zxid
@@ -126,9 +126,9 @@ export interface SnapshotWrite {
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
-  // With `isStill`, the old values of changed znodes are saved in a buffer. Limit them to a third
-  // of the spare memory, because they can take up three times their size: the buffer grows by
-  // doubling, and the values are later copied into an output chunk.
+  // With `isStill`, the old values of changed znodes are saved in a buffer. These values can need
+  // three times their own size in memory, because the buffer grows by doubling, and because they
+  // are later copied for the output. So limit them to a third of the spare memory.
   const savedMaxBytes = options.spareBytes && options.spareBytes() / 3
   const tree = new TreeWriter(database, { chunkBytes, isStill, savedMaxBytes })
   const ofNow = isStill === true ? trailerOf(options) : undefined
@@ -193,9 +193,9 @@ async function writeStream(
     spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
     if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
-    // Build the trailer in the same turn of the event loop as the last chunk, so that no
-    // transaction is applied in between. This ensures that the trailer's digest matches the tree
-    // after the log has been replayed up to the trailer's zxid.
+    // Build the snapshot's trailer right after its last chunk, without an `await` in between. No
+    // transaction can then be applied between the two. This ensures that the digest in the trailer
+    // matches the tree after the log has been replayed up to the zxid in the trailer.
     if (tree.ended) writeTrailer(tail, sum, trailer())
     await sink.write(chunk)
     if (control.cancelled) throw new SnapshotCancelled()
@@ -302,10 +302,10 @@ export async function unnamedSource(
 }
 
 /**
- * Fills an empty database from an uncompressed snapshot stream and verifies all checksums. The
- * AdminServer's restore uses it, too. The caller sets `lastZxid`, because only the caller knows
- * whether to take it from the file's name or from the trailer. Rejects with JuteError; the database
- * is unusable then.
+ * Fills an empty database from an uncompressed snapshot stream, and verifies all checksums. The
+ * AdminServer's restore command also uses this function. The caller must set the database's
+ * `lastZxid`. Only the caller knows whether to take that zxid from the file's name or from the
+ * trailer at the end of the snapshot. Rejects with JuteError, and the database is then unusable.
  */
 export async function readSnapshot(
   source: ByteSource,

@@ -40,8 +40,9 @@ export function snapshotReserve(sizeBytes: number): number {
 }
 
 /**
- * Returns how many bytes may be logged before a snapshot is due. The amount is chosen so that four
- * snapshots and their logs fit on the volume.
+ * Returns how many bytes may be written to the transaction log before the next snapshot is due.
+ * `sizeBytes` is the size of the volume. The amount is chosen so that four snapshots and their logs
+ * fit on the volume.
  */
 export function logBetweenSnapshots(sizeBytes: number): number {
   return sizeBytes / 16

@@ -36,7 +36,8 @@ interface TreeWriterOptions {
    */
   readonly isStill?: boolean | undefined
   /**
-   * The memory limit for the copies of changed znodes that `isStill` needs. See `hasOverflowed`.
+   * With `isStill`, znodes are copied before they are changed. This is the memory limit for those
+   * copies (see `hasOverflowed`).
    */
   readonly savedMaxBytes?: number | undefined
 }
@@ -49,8 +50,8 @@ interface TreeWriterOptions {
  */
 export class TreeWriter {
   /**
-   * The total memory of the znodes that were created or given a new value after this writer was
-   * created, and that were written in that newer state.
+   * A znode may be created or get a new value after this writer has started, and may then be
+   * written in that newer state. This is the total memory that such znodes use.
    */
   newerBytes = 0
   readonly #epoch: number
@@ -83,8 +84,8 @@ export class TreeWriter {
   }
 
   /**
-   * True if the copies of changed znodes (see `isStill`) would have needed too much memory. The
-   * chunks then no longer show the tree at a single moment.
+   * With `isStill`, znodes are copied before they are changed. True if those copies would have
+   * needed too much memory. The chunks then no longer show the tree as it was at a single moment.
    */
   get hasOverflowed(): boolean {
     return this.#still?.hasOverflowed === true
@@ -186,8 +187,8 @@ export class TreeParser {
   #view: DataView = new DataView(this.#bytes.buffer)
   #position = 0
   /**
-   * `#neededBytes` is the full length of the incomplete record. `#pieces` holds the chunks that
-   * have arrived for that record.
+   * These fields are used while a long record is arriving in several chunks. `#neededBytes` is the
+   * record's full length, and `#pieces` holds the chunks that have arrived so far.
    */
   #neededBytes = 0
   #pieces: Uint8Array[] = []
@@ -263,9 +264,9 @@ export class TreeParser {
   }
 
   /**
-   * Returns a buffer that is reused between chunks. Allocating a new array for each chunk would be
-   * slower. Over a whole stream, the kernel would have to supply as much fresh memory as the tree
-   * itself takes.
+   * Returns a buffer that is reused for every chunk. Allocating a new array for each chunk would be
+   * slower, because the kernel would have to supply fresh memory for each. In total, that would be
+   * as much memory as the tree itself takes.
    */
   #bufferFor(length: number): Uint8Array {
     if (this.#buffer.length < length) this.#buffer = new Uint8Array(length + BUFFER_SPARE_BYTES)

@@ -54,9 +54,9 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
     if (file.zxid <= target) {
       if (!(await maybeValid(disk, file))) continue
       const trailer = await checkSnapshot(disk, compression, file).catch(() => null)
-      // A damaged snapshot is never loaded, so it needn't be removed. Stop at the first intact
-      // snapshot whose changes are all at or before `target`. The same is then true of all older
-      // snapshots.
+      // A damaged snapshot is never loaded, so it needn't be removed. The snapshots are listed
+      // newest first. Stop at the first intact one that has no change after `target`, because the
+      // older ones can't have such a change either.
       if (trailer === null) continue
       if (newestTrace(file, trailer) <= target) break
     }

@@ -183,7 +183,10 @@ export class FileScan {
   #isOpen = false
   #size = 0
   #window: Uint8Array = new Uint8Array(0)
-  /** The buffer that all windows reuse. */
+  /**
+   * The memory behind `#window`, the part of the file that is currently loaded. It is reused for
+   * each part.
+   */
   #buffer: Uint8Array = new Uint8Array(0)
   #view: DataView = new DataView(this.#window.buffer)
   /** Offset in the file of the window's first byte. */
@@ -202,8 +205,8 @@ export class FileScan {
   async run(last: boolean): Promise<FileEnd> {
     this.#size = (await this.#disk.size(this.file.path)) ?? 0
     if (this.#isOpen) {
-      // A stopped scan is resuming. Drop the buffered bytes, because more of the file may have been
-      // written since they were read.
+      // The scan was stopped earlier and is now resuming. Drop the buffered bytes, because more may
+      // have been written to the file since they were read.
       this.#window = this.#window.subarray(0, 0)
       return this.#records()
     }
@@ -297,9 +300,9 @@ export class FileScan {
   }
 
   async #endOfRecords(end: 'end' | 'torn', behind: number): Promise<FileEnd> {
-    // If a crash has interrupted the last write, the rest of the file contains only zeros. Any
-    // other bytes there must come from writes that were synced, and that may have been
-    // acknowledged. So report such bytes as corruption.
+    // The rest of the file must contain only zeros, even if a crash has interrupted the last write.
+    // Any other bytes there come from writes that were synced, and that may have been acknowledged.
+    // So report such bytes as corruption.
     if (await this.#zerosFrom(behind)) return end
     throw this.#corrupt(this.position, 'the records end here, but more data follows')
   }

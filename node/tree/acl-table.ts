@@ -15,8 +15,8 @@ export const OPEN_ACL_ID = -1
 const LIST_BYTES = 300
 const ENTRY_BYTES = 150
 /**
- * The maximum length of a key that `#keyOf` caches, together with its ACL list. No memory budget
- * covers that cache, so the cached entry must stay small.
+ * `#keyOf` caches the most recent ACL and its lookup key, unless the key is longer than this. The
+ * cached entry must stay small, because it doesn't count towards any memory limit.
  */
 const REMEMBERED_KEY_MAX = 4096
 
@@ -103,9 +103,9 @@ export class AclTable {
    */
   acquireStored(id: number): number {
     if (id === OPEN_ACL_ID) return id
-    // Ignore lists that were added to the table after `read` loaded the snapshot's ACLs. Such a
-    // list may have been given the id of a different list that is missing from the snapshot
-    // (ZOOKEEPER-4689).
+    // Ignore ACLs that were added to the table after `read` loaded those of the snapshot. If the
+    // snapshot lacks the ACL with this id (ZOOKEEPER-4689), an unrelated ACL may have been given
+    // the same id since.
     const entry = id < this.#storedBelowId ? this.#byId.get(id) : undefined
     if (entry === undefined) return this.acquire(LOST_ACL)
     entry.users++
@@ -186,9 +186,9 @@ export class AclTable {
 }
 
 /**
- * Estimates the memory of an ACL list. The list's text counts twice, because its lookup key holds
- * the same text. The total is then doubled, because the JavaScript heap may use only half of the
- * process's memory.
+ * Estimates the memory of an ACL list. The list's text is counted twice, because it is also stored
+ * in the key by which the table finds the list. The total is then doubled, because the JavaScript
+ * heap may use only half of the process's memory.
  */
 function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)

@@ -16,9 +16,9 @@ export const Field = {
   firstChild: 5,
   next: 6,
   /**
-   * The previous sibling. A first child has no previous sibling, so this word is reused to store a
-   * count, as a negative number. It counts the descendants of the first child and of all its
-   * siblings.
+   * The previous sibling. A first child has no previous sibling, so its record stores a count here
+   * instead, as a negative number. The count is the total number of znodes below that child and
+   * below its siblings.
    */
   previous: 7,
   aclId: 8,
@@ -220,9 +220,9 @@ export class Columns {
 
   /**
    * Moves records from the highest pages into free slots in the lowest pages, and yields between
-   * steps. `relocate` is called for each record that should move. To move the record, `relocate`
-   * must call `move` and update all references to the record. Compaction stops as soon as other
-   * code begins to scan the records.
+   * steps. For each record that should move, this method calls `relocate`. That callback must call
+   * `move` and update all references to the record. Compaction stops as soon as other code begins
+   * to scan the records.
    */
   *compact(relocate: (id: number) => void): Generator<undefined> {
     if (!this.isSparse) return

@@ -6,8 +6,8 @@ import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import type { Database } from './database.ts'
 
 /**
- * The number of znodes that are compared. A sample is enough, because the trees of two different
- * ensembles already differ in the first client-created znodes.
+ * The number of znodes that are compared. A sample is enough, because different ensembles differ
+ * even in the first znodes that their clients created.
  */
 const SAMPLE_COUNT = 1000
 
@@ -50,7 +50,8 @@ export class TreeComparison {
    * be the same in both trees, unless an uncommitted transaction may have deleted it from `former`.
    * We don't compare the root's child count, because a single uncommitted create would change it.
    *
-   * The result `behind` is possible only if `isThorough` is set. That option reads all of `former`.
+   * `isThorough` also checks whether `next` lacks the newest committed changes of `former`, which
+   * gives the result `behind`. Finding those changes means reading all of `former`.
    */
   constructor(next: Database, former: Database, committed: Zxid | undefined, isThorough = false) {
     const { tree } = former
@@ -76,9 +77,9 @@ export class TreeComparison {
    * unrelated history. `compareOldZnodes` can miss such a tree, because all its znodes may be newer
    * than the former tree.
    *
-   * A real successor of the former tree can look the same, if all former top-level znodes were
-   * deleted. The root's cversion helps to tell the two apart. In a real successor, it still counts
-   * the creation of the deleted znodes.
+   * An unrelated tree shares no top-level znode with the former tree. But neither does a real
+   * successor in which all those znodes were deleted. The root's cversion helps to tell the two
+   * cases apart. In a real successor, it still counts the creation of the deleted znodes.
    */
   #compareRoots(): Continuation {
     const { tree, lastZxid } = this.next
@@ -88,9 +89,10 @@ export class TreeComparison {
     const common = this.#committed < lastZxid ? this.#committed : lastZxid
     let creations = this.#czxids.filter(czxid => czxid <= common).length
     if (creations === 0) return result
-    // `creations` is a lower bound for the new root's cversion, which counts the children that were
-    // ever created. Add the newer top-level znodes of the new tree, but only those created up to
-    // the snapshot's zxid. In a fuzzy snapshot, the cversion may not count later ones.
+    // The root's cversion counts all top-level znodes that were ever created. So in a real
+    // successor of the former tree, it is at least `creations`. Add the top-level znodes that the
+    // new tree has gained since, but only up to the snapshot's zxid. In a fuzzy snapshot, the
+    // cversion may not count later ones.
     for (const id of ids) {
       const czxid = tree.long(id, Field.czxid)
       if (czxid > common && czxid <= lastZxid) creations++
@@ -120,8 +122,8 @@ function compareOldZnodes(
     const stat = own === NOT_FOUND ? undefined : former.tree.stat(own)
     if (stat?.czxid === czxid && stat.ctime === ctime) continue
     const above = ancestorOf(former.tree, path)
-    // The znode is missing from `former`, or another znode has its path there. It may have been
-    // deleted from `former`. If so, `changedAt` is the latest zxid at which that can have happened.
+    // In `former`, this path is either missing or belongs to a different znode. Our znode may have
+    // been deleted there. If so, that happened at the zxid `changedAt` or earlier.
     const changedAt = zxid(stat?.czxid ?? former.tree.stat(above).pzxid)
     const mayBeVoid =
       committed === undefined

@@ -25,7 +25,7 @@ export interface TreeOptions extends OwnerRules {
   readonly crc32?: Crc32 | undefined
 }
 
-/** An observer that is notified of each change to a znode. */
+/** A listener that is notified of each change to a znode. */
 interface ChangeWitness {
   created(id: number): void
   /** Called before a znode's value, Stat or ACL changes, and before it is deleted. */
@@ -302,8 +302,8 @@ export class DataTree extends Znodes {
   }
 
   protected override relocate(id: number, onMoved: OnMoved): number {
-    // If the znode's digest is still waiting to be computed, compute it now. The queue of pending
-    // digests refers to the znode by its old id.
+    // The znode may be in the queue of znodes whose digest has yet to be computed. Compute its
+    // digest now, because the queue refers to the znode by the id that is about to change.
     this.digests.of(id)
     const newId = super.relocate(id, onMoved)
     this.#listOf(newId)?.replace(id, newId)

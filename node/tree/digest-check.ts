@@ -38,8 +38,8 @@ export class DigestCheck {
    */
   #awaited: ExactPoint | null
   /**
-   * True if we don't know at which zxid the tree starts to match the leader's. Mismatches are then
-   * ignored until a digest matches for the first time.
+   * True if we don't know the zxid from which this member's tree must match the leader's tree.
+   * Mismatches are then ignored until a digest matches for the first time.
    */
   #isFuzzy: boolean
   /**
@@ -51,10 +51,10 @@ export class DigestCheck {
   #uncompared = 0
 
   /**
-   * `point` comes from the loaded snapshot, and says from which zxid the tree must match the
-   * leader's. If it is null, the tree must match already. After a SNAP, its zxid is 0, which means
-   * unknown: the received tree may already contain changes from later transactions, and we don't
-   * know how many.
+   * `point` comes from the loaded snapshot, and holds the zxid from which the tree must match the
+   * leader's tree. If `point` is null, the trees must match from the start. After a SNAP,
+   * `point.zxid` is 0, which means unknown. That is because the received tree may already contain
+   * changes from any number of later transactions.
    */
   constructor(database: Database, point: ExactPoint | null, log: Log) {
     this.#isFuzzy = point?.zxid === 0n && database.lastZxid > 0n
@@ -97,8 +97,8 @@ export class DigestCheck {
   }
 
   /**
-   * Call this when the whole log has been replayed. It makes the last comparison, and warns if the
-   * log ended before the point from which the tree must match the leader's.
+   * Makes the last comparison. Call this when the whole log has been replayed. It warns if the log
+   * ended too early, before the zxid from which the tree must match the leader's tree.
    */
   end(): void {
     this.compare()
@@ -149,8 +149,8 @@ export class DigestLog {
   }
 
   /**
-   * Call this after each transaction. It reads the tree's digest only at the zxids that are
-   * recorded.
+   * Records the tree's digest at every 128th zxid, and doesn't read the digest at the others. Call
+   * this after each transaction.
    */
   after(zxid: Zxid, tree: { readonly digest: bigint }): void {
     if (lowWord(zxid) % EVERY !== 0) return

@@ -248,9 +248,9 @@ interface DigestOptions {
 }
 
 /**
- * The digest of a tree that changes. The CRC of a changed znode is computed only when the sum is
- * read. Under load, the sum is read once for many transactions, so a znode that changes several
- * times costs only one CRC.
+ * Keeps a tree's digest, which is the sum of its znodes' CRCs, up to date. The CRC of a changed
+ * znode isn't recomputed until the digest is needed. Under load, that happens only once for many
+ * transactions, so a znode that changes several times costs just one CRC.
  */
 export class TreeDigest {
   readonly #znodes: Znodes
@@ -263,8 +263,8 @@ export class TreeDigest {
   readonly #waiting = new Int32Array(WAITING_MAX)
   #count = 0
   /**
-   * The znodes whose digest has yet to be computed. `#waiting` lists the same znodes, but may also
-   * list some that have since been deleted.
+   * The set of znodes whose digest has yet to be computed. The array `#waiting` holds the same
+   * znodes, but may also hold some that have been deleted since.
    */
   readonly #marks = new Marks()
 
@@ -303,8 +303,9 @@ export class TreeDigest {
   }
 
   #settle(): void {
-    // Keep the loop last. V8 optimises this function during the first long run of the loop, and any
-    // code after the loop would then deoptimise it on every call.
+    // Put no code after the loop. V8 optimises this function in the middle of the loop's first long
+    // run, before any later code has run. That code would then make V8 deoptimise the function on
+    // every call.
     const count = this.#count
     this.#count = 0
     for (let i = 0; i < count; i++) {

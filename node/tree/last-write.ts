@@ -1,6 +1,6 @@
 /**
- * Recognises the transactions in which a client changed znodes. If a member's history has no such
- * transaction, it needs no protection against being lost.
+ * Recognises the transactions in which a client changed znodes. A history without any such
+ * transaction holds no client data, so it needn't be protected against loss.
  */
 import { fromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -33,9 +33,9 @@ export function isWrite(body: TxnBody): boolean {
 }
 
 /**
- * Returns the newest zxid and time in any znode's Stat. For a tree loaded from a snapshot, they
- * approximate the last write. The zxid may belong to a closeSession that removed an ephemeral
- * znode, and not to a client's write.
+ * Returns the newest zxid and the newest time in any znode's Stat. For a tree that was loaded from
+ * a snapshot, these values stand in for those of the last client write. They are only an
+ * approximation, because the zxid may be that of a closeSession that removed an ephemeral znode.
  */
 export function newestStatChange(tree: DataTree): [Zxid, number] {
   const { columns } = tree

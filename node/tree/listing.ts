@@ -22,8 +22,9 @@ export class Listing implements Stream {
   #word = 0
   #leftBytes = 0
   /**
-   * Bytes that are sent before any of the names in `#bits`. They include the names of znodes that
-   * were deleted or got a new id, and the rest of a name that was only partly written.
+   * Copied bytes that are sent before the names of the znodes in `#bits`. They hold the names of
+   * znodes that have since been deleted or got a new id, and the rest of a name that was only
+   * partly written.
    */
   readonly #copied = new ByteStream()
 
@@ -50,8 +51,8 @@ export class Listing implements Stream {
   }
 
   /**
-   * Called before a znode is deleted or moved. If its name hasn't been written to the reply yet,
-   * this copies the name to `#copied`. Returns the size of the copy.
+   * Called before a znode is deleted or gets a new id. If the znode's name hasn't been written to
+   * the reply yet, this method saves a copy of the name in `#copied`. Returns the size of the copy.
    */
   keep(id: number): number {
     if (((this.#bits[id >>> 5] ?? 0) & (1 << id)) === 0) return 0

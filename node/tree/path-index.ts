@@ -148,8 +148,9 @@ export class PathIndex {
 }
 
 /**
- * Gives each segment a slightly different limit. Segments fill evenly, so with equal limits one
- * batch of writes would resize several at once.
+ * Returns a factor close to 1 that shifts the thresholds at which a segment grows or shrinks. All
+ * segments fill at the same rate. With equal thresholds, one batch of writes would resize several
+ * segments at once.
  */
 function staggered(segment: number): number {
   return 0.94 + (0.12 * segment) / SEGMENTS

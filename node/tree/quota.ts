@@ -40,9 +40,9 @@ export class Quotas {
   readonly #subjects = new Set<string>()
   /**
    * A cache of the sizes of subtrees. Whenever a quota's statistics znode is created, the znodes in
-   * the quota's subtree must be counted. A single multi can make that happen thousands of times.
-   * Without the cache, such a multi would block all members, and would block them again whenever
-   * they replay their logs.
+   * the quota's subtree must be counted. A single multi can create such znodes thousands of times.
+   * Without the cache, that multi would block all members, and would block them again whenever they
+   * replay their logs.
    */
   readonly #sizes = new Map<string, Size>()
   #sizesCharacters = 0
@@ -139,8 +139,8 @@ export class Quotas {
 
   /**
    * Returns the quota limit that a change would exceed, or undefined if the change stays within the
-   * limits. The check uses the subtree's committed usage. Returns `'unreadable'` if the limits
-   * can't be parsed.
+   * limits. The subtree's usage is taken from the committed transactions only. Returns
+   * `'unreadable'` if the limits can't be parsed.
    */
   excess(
     subject: string,
@@ -159,8 +159,8 @@ export class Quotas {
         : over(subject, 'count', countHardLimit, limits.count, usage.count + countDifference)
     if (count?.hard === true || bytesDifference === 0) return count
     const bytes = over(subject, 'bytes', byteHardLimit, limits.bytes, usage.bytes + bytesDifference)
-    // If the hard limit for bytes is exceeded, report that limit. Reporting an exceeded soft limit
-    // for the znode count instead would hide it from the caller.
+    // A change can exceed both the soft limit for the znode count and the hard limit for bytes.
+    // Only one limit is returned, so prefer the hard one.
     return bytes?.hard === true ? bytes : (count ?? bytes)
   }
 

@@ -85,8 +85,8 @@ export function writeChildNames(
   const nameAt = columns.get(id, Field.pathLength) + 1
   const end = out.int(tree.childCount(id)).length + mostBytes
   let child = tree.firstChild(id)
-  // This is the hot loop of getChildren, so it looks up each child's page only once, for both the
-  // name and the next sibling.
+  // This is the hot loop of getChildren. So it reads a child's name and next sibling directly from
+  // the array that holds the child's record (`page`), and looks that array up only once.
   while (child >= 0 && out.length < end) {
     const page = columns.page(child)
     const base = columns.base(child)

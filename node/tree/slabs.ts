@@ -14,14 +14,15 @@ const FIRST_UNITS = 1 << 14
 const OFFSET_MASK = SLAB_UNITS - 1
 const SLABS_MAX = 1 << (32 - SLAB_UNIT_BITS)
 /**
- * For blocks up to 1 KiB, every multiple of 4 bytes has its own free list. For larger blocks, there
- * are eight lists between each power of two and the next.
+ * Up to 1 KiB, there is one list of free blocks for every multiple of 4 bytes. Above that, the
+ * range from each power of two to the next is divided among eight lists.
  */
 const EXACT_UNITS = 256
 const CLASSES = EXACT_UNITS + 1 + 8 * 24
 /**
- * A slab keeps three numbers for each size class, and these are their offsets. The numbers are the
- * slab's first free block of that size, and the previous and next slab that have such free blocks.
+ * For each size of block, a slab has a record of three numbers. `FIRST` is the offset of the number
+ * that refers to the slab's first free block of that size. `PREVIOUS` and `NEXT` are the offsets of
+ * the links to other slabs that have free blocks of that size.
  */
 const FIRST = 0
 const PREVIOUS = 1
@@ -30,8 +31,8 @@ const WORDS = 3
 
 /**
  * Compaction isn't worthwhile until the free blocks take more memory than this. The value is larger
- * than one slab, because the free blocks in the current slab don't help: that slab is never
- * compacted.
+ * than one slab, because up to a whole slab of free blocks may lie in the current slab, which is
+ * never compacted.
  */
 const SPARE_BYTES: number = 6 << 20
 
@@ -63,8 +64,9 @@ export class Slabs {
   #retiredCount = 0
   readonly #freeSlots: number[] = []
   /**
-   * For each size class, the first slab in the linked list of slabs that have free blocks of that
-   * size. The value is the slab's index (its slot) plus 1, so that 0 means none.
+   * For each size of block, the slabs that have free blocks of that size form a linked list. This
+   * array holds the first slab of each list, as the slab's index plus 1. The value 0 means that the
+   * list is empty.
    */
   readonly #slabWith = new Int32Array(CLASSES)
   /** New blocks are cut from the slab `#current`, starting at the offset `#nextUnit`. */
@@ -155,8 +157,8 @@ export class Slabs {
   /**
    * Retires the least used slabs, which means that no new blocks are allocated in them. The caller
    * must then move the blocks out of those slabs. Moving needs extra memory, because a slab is
-   * released only after its last block has been moved. So the blocks to be moved are limited to a
-   * sixteenth of all used bytes, or to the size of one slab if that is more.
+   * released only after its last block has been moved. So one call retires only a limited amount: a
+   * sixteenth of all used bytes, or the size of one slab if that is more.
    */
   retireSparsest(): void {
     const share = (slot: number): number => this.#usedUnits[slot]! / this.#touchedUnits[slot]!

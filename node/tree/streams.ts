@@ -10,7 +10,9 @@ import { giveBack } from './give-back.ts'
 export interface Stream {
   /** The number of bytes that the stream still has to write. */
   readonly leftBytes: number
-  /** The memory that the stream needs in addition to the tree. */
+  /**
+   * The memory that the stream itself uses. Data that it still reads from the tree doesn't count.
+   */
   readonly heldBytes: number
   /** Appends the stream's next `count` bytes to `out`. `count` must not exceed `leftBytes`. */
   writeTo(out: Writer, count: number): void

@@ -52,7 +52,8 @@ export class ValueStream implements Stream {
   writeTo(out: Writer, count: number): void {
     const { copy, tree } = this.#value
     if (copy === null) {
-      // Compaction may have moved the value since the last call.
+      // Look up the value's position on every call, because a compaction of the tree's memory may
+      // have moved it.
       const ref = tree.columns.get(this.#id, Field.dataRef)
       out.raw(tree.slabs.bytes(ref), tree.slabs.offset(ref) + this.#at, count)
     } else out.raw(copy, this.#at, count)

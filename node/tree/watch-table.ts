@@ -1,7 +1,8 @@
 /**
- * One of the two watch tables (client.md "Watch tables"). It maps path -> connection -> modes.
- * Clients can set millions of watches, so watches are stored like znodes, as records in typed
- * arrays.
+ * A table of watches. A member has two of them, one for data watches and one for child watches
+ * (client.md "Watch tables"). For each path, the table holds the watching connections and each
+ * connection's watch modes. Clients can set millions of watches, so watches are stored like znodes,
+ * as records in typed arrays.
  */
 
 import { parentLength } from '../../lib/wire/path-bytes.ts'
@@ -102,8 +103,9 @@ export class WatchTable {
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
   /**
-   * The number of recursive watches for each path length. `collect` doesn't look up an ancestor of
-   * a changed path if the count for the ancestor's length is 0.
+   * Counts the recursive watches by the length of their path. When a znode changes, `collect` looks
+   * for recursive watches on each of its ancestors. It can skip an ancestor if no recursive watch
+   * has a path of that length.
    */
   readonly #recursiveByLength = new Int32Array(LENGTH_MASK + 1)
   /** The total size of the indexes of all connections. */
@@ -268,7 +270,10 @@ export class WatchTable {
     return this.#slabs.isSparse || this.#paths.hasEmptyPages || this.#watches.hasEmptyPages
   }
 
-  /** Frees unused memory, in steps. Records aren't moved, because new watches fill the gaps. */
+  /**
+   * Frees unused memory, in steps. It doesn't move records together to close the gaps between them,
+   * because new watches will fill those gaps.
+   */
   *compact(): Generator<undefined> {
     yield* this.#paths.dropEmptyPages()
     yield* this.#watches.dropEmptyPages()
@@ -460,8 +465,9 @@ export class WatchTable {
   }
 
   /**
-   * Unlinks the watch at `page[at]`, and returns the new head of the list. The link to the previous
-   * watch is in the field after `nextField`.
+   * Removes the watch at `page[at]` from a doubly linked list, and returns the list's new head.
+   * `first` is the current head. `nextField` is the field of a watch that links to the next watch.
+   * The field after it links to the previous watch.
    */
   #unlink(page: Int32Array, at: number, nextField: number, first: number): number {
     const next = page[at + nextField]!

@@ -72,7 +72,10 @@ export class Znodes {
     return this.#approximateBytes
   }
 
-  /** The size as Apache counts it, with paths measured in Java characters and the root as '/'. */
+  /**
+   * The total size of all paths and values, as Apache counts it. Paths are measured in Java
+   * characters, and the root's path counts as one character ('/').
+   */
   get approximateDataSize(): number {
     return this.#approximateBytes - this.#encodingBytes + 1
   }
@@ -86,8 +89,9 @@ export class Znodes {
   }
 
   /**
-   * Returns roughly how much one znode contributes to `footprintBytes`. The difference is that
-   * `footprintBytes` rounds paths and values up to whole memory blocks, and this method doesn't.
+   * Returns roughly how much one znode contributes to `footprintBytes`. The result isn't exact,
+   * because `footprintBytes` rounds paths and values up to whole memory blocks, and this method
+   * doesn't.
    */
   footprintOf(id: number): number {
     const dataBytes = Math.max(0, this.columns.get(id, Field.dataLength))
@@ -136,12 +140,14 @@ export class Znodes {
     return this.findHashed(this.hashOf(view, start, length), view, start, length)
   }
 
-  /** Prefetches the index slots of these hashes (`PathIndex.warm`). */
+  /**
+   * Loads the path index's slots for these hashes into the processor's cache (`PathIndex.warm`).
+   */
   warm(hashes: Int32Array, count: number): void {
     this.#index.warm(hashes, count)
   }
 
-  /** The hash of a path, as in the index. */
+  /** Returns the hash that the path index uses for this path. */
   hashOf(view: DataView, start: number, length: number): number {
     return hashBytes(view, start, length, this.#hashSeed)
   }

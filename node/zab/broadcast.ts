@@ -60,14 +60,14 @@ export class Broadcast {
   }
 
   /**
-   * Whether the members that acknowledge proposals form a quorum. Two kinds of voters are connected
-   * as observers, and so don't acknowledge proposals:
-   * - observers that are becoming voters through a reconfig that isn't committed yet
-   * - voters that may only observe in this epoch, because they have accepted a later epoch from
-   *   another leader
+   * Whether the members that acknowledge proposals form a quorum. Two kinds of members count as
+   * voters but don't acknowledge proposals, because they are connected as observers:
+   * - observers that an uncommitted reconfig is turning into voters
+   * - voters that have accepted a later epoch from another leader, and so may only observe in this
+   *   epoch
    *
-   * Both kinds do acknowledge NEWLEADER. So if a new epoch begins, they can help to commit the
-   * outstanding proposals.
+   * Both kinds do acknowledge NEWLEADER. So they can help to commit the outstanding proposals only
+   * if a new epoch begins.
    */
   get canCommit(): boolean {
     return isQuorumOfAll(this.#core.members.rules, id => {
@@ -157,9 +157,9 @@ export class Broadcast {
   }
 
   /**
-   * Reports an ack to the latency metrics. The member `by` had acknowledged the proposals up to
-   * `before`, and has now acknowledged those up to `zxid`. Only one out of every `ackTimedEvery`
-   * proposals is measured.
+   * Reports an ack to the latency metrics. The ack comes from the member `by`, and newly covers the
+   * proposals after `before` up to `zxid`. Only a sample of the proposals is measured: one in every
+   * `ackTimedEvery`.
    */
   #time(by: PeerId, before: Zxid, zxid: Zxid): void {
     const { history, options } = this.#core
@@ -167,16 +167,16 @@ export class Broadcast {
     const timed = (zxid - BigInt(counterOf(zxid) % options.ackTimedEvery)) as Zxid
     if (counterOf(timed) === 0 || timed <= before || timed <= history.delivered) return
     const index = history.indexAfter((timed - 1n) as Zxid)
-    // `timed` was calculated by rounding `zxid` down, so it may lie in the gap between the
-    // proposals of two epochs. In that case there is no proposal to report.
+    // `timed` is `zxid` rounded down, so it may lie between two epochs, where no proposal has that
+    // zxid. In that case there is nothing to report.
     if (index < history.count) this.#core.emit({ do: 'acked', by, entry: history.at(index) })
   }
 
   /**
    * Commits proposals in zxid order, and stops at the first one that lacks a quorum. During a
    * reconfig, a proposal needs a quorum in both the current and the proposed configuration. Call
-   * this method after every ack. Also call it when a learner's earlier acks begin to count, and
-   * when the quorum becomes smaller.
+   * this method after every ack. Also call it when a learner has finished synchronising, because
+   * its earlier acks count only from then on, and when fewer members are needed for a quorum.
    */
   commit(): void {
     const { history } = this.#core

@@ -1,9 +1,9 @@
 /**
- * Decides which members to pass over in an election, which means not to vote for them. A member is
- * passed over if it has just failed as a leader
- * (docs/internals/decisions/0018-a-healthy-majority-serves.md). This applies only as long as
- * another voter can get a quorum. It also ends after a time limit, because the member may be the
- * only reachable one with the newest history.
+ * Decides which members this member passes over in an election, that is, refuses to vote for. A
+ * member is passed over if it has just failed as a leader
+ * (docs/internals/decisions/0018-a-healthy-majority-serves.md), provided that another voter can get
+ * a quorum. After a time limit, the failed leader becomes eligible again, because it may be the
+ * only reachable member with the newest history.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -25,8 +25,8 @@ export class Candidates {
   }
 
   /**
-   * The members that this member won't vote for because it has itself seen them fail as leaders.
-   * The list is encoded as a bit mask, which is sent to the other members as `Stance.passesOver`.
+   * The members that this member won't vote for, because it has seen for itself that they failed as
+   * leaders. The value is a bit mask, and is sent to the other members as `Stance.passesOver`.
    */
   get ownObjections(): number {
     const own = this.#passedOver.filter(id => this.#core.failedLeaders.has(id))
@@ -61,9 +61,9 @@ export class Candidates {
     // Voting for that candidate would only block the election.
     const isBlocked = (candidate: PeerId): boolean =>
       !isQuorum(id => ((this.#objections.get(id) ?? 0) & this.#bitOf(candidate)) === 0)
-    // A member that has lost its disk doesn't skip any candidate. It waits to hear from every voter
-    // before it votes, so that it finds the newest history. If it skipped the only voter that has
-    // the newest writes, those writes could be lost.
+    // A member that has lost its disk considers every candidate. To find the newest history, it
+    // waits to hear from all voters before it votes. If it then skipped the only voter with the
+    // newest writes, those writes could be lost.
     const hasLostDisk = disk.isBlank || disk.hasHeardAll
     const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver && !hasLostDisk
     const passedOver: PeerId[] = []

@@ -4,8 +4,9 @@ import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from './quorum.ts'
 
 /**
- * When a member has left this many of our votes unanswered, we forget its `Contact`. A member that
- * has a leader answers every vote, so the silent member is either unreachable or has no leader.
+ * We forget a member's `Contact` when it has left this many of our votes unanswered. Members that
+ * have a leader answer every vote. So a member that stays silent is either unreachable or has no
+ * leader.
  */
 const UNANSWERED_MAX = 3
 /** The maximum number of members to track. No real ensemble has this many. */
@@ -40,9 +41,10 @@ export class Contacts {
   }
 
   /**
-   * Whether the member's process seems to have ended. This is always false for Apache members,
-   * because a running one can look as if it had exited. It closes all election connections during a
-   * reconfig, and it doesn't open its quorum port until it leads.
+   * Whether the member's process seems to have ended. This is always false for a member that runs
+   * Apache ZooKeeper, because Apache can look as if it had exited while it is still running. Apache
+   * closes all election connections during a reconfig, and doesn't open its quorum port until it
+   * leads.
    */
   hasExited(id: PeerId): boolean {
     return this.#unreachable.has(id) && this.#leftAsOurs.has(id)

@@ -1,7 +1,8 @@
 /**
- * The state that all roles of one member share. It also collects the effects (such as packets to
- * send) that handling the current input has produced. The state is divided among several objects. A
- * role changes the state only by calling methods of those objects.
+ * Holds the state that a member keeps in all of its roles, such as leader and learner. The state is
+ * divided among several objects, and a role changes it only by calling their methods. While the
+ * member handles an input, such as a packet or a timer, this class also collects the resulting
+ * effects, such as packets to send.
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
 import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
@@ -79,9 +80,8 @@ export class Core {
   #appended: Entry[] = []
 
   /**
-   * `readTree` supplies the information about the tree for this member's disk report. If it is
-   * omitted, the information is guessed from the transaction history, as if every transaction had
-   * created a znode.
+   * `readTree` returns facts about the tree, such as its number of znodes, for this member's disk
+   * report. If it is omitted, those facts are guessed from the transaction history.
    */
   constructor(
     options: ZabOptions,
@@ -156,8 +156,8 @@ export class Core {
   }
 
   /**
-   * Emits an effect that appends a proposal to the transaction log and then acknowledges it.
-   * Consecutive proposals are combined into one effect.
+   * Requests that a proposal be appended to the transaction log and then acknowledged. Consecutive
+   * proposals are combined into one `append` effect.
    */
   appendAndAck(entry: Entry, ackTo: LinkId, isRun: boolean): void {
     const last = this.#out.at(-1)
@@ -249,20 +249,21 @@ export class Core {
   }
 
   /**
-   * Decides which members may lead, by comparing what the members in the configuration report about
-   * their disks.
+   * Decides which members may lead, by comparing the disk reports of the members in the
+   * configuration.
    *
-   * An oracle (`oraclePath`) lets one of two voters continue alone, so both may have done that at
-   * some time. With an oracle, the reports of other members of this ensemble are therefore ignored,
-   * and the voter with the later epoch wins the election.
+   * An oracle (`oraclePath`) lets one of two voters continue alone. Each of the two may have done
+   * so at some time, so their histories can legitimately differ. With an oracle, the reports from
+   * other members of this ensemble are therefore ignored, and the voter with the later epoch wins
+   * the election.
    */
   judge(): Verdict {
     const { disk, me, members, options } = this
     const counts = ([id, { ensembleId }]: readonly [PeerId, DiskReport]): boolean => {
       if (id === me) return true
       if (options.hasOracle && !isForeign(ensembleId, disk.ensembleId)) return false
-      // The administrator has marked this empty member as new, which means that the voters start
-      // from scratch. So ignore any data that observers still have.
+      // If the administrator has marked this empty member as new with an `initialize` file, the
+      // voters are meant to start from scratch. So ignore any data that observers still have.
       if (options.isEmptyTrusted && this.history.last === 0n) return members.isVoter(id)
       return members.isListed(id)
     }
@@ -277,8 +278,9 @@ export class Core {
     const former = this.survey.question
     this.survey.ask({ kind, text })
     if (former?.kind !== kind) this.warn(kind, { why: text })
-    // Stop serving read-only clients, because this member's data may be wrong. The member may have
-    // entered read-only mode before it heard from any other member and learned of the problem.
+    // Stop serving read-only clients, because this member's data may be wrong. The member may be in
+    // read-only mode already, because it learns of the problem only when it hears from another
+    // member.
     if (former === undefined && kind !== 'data is lost')
       this.emit({ do: 'endReadOnly', reason: kind })
   }
@@ -350,9 +352,9 @@ export class Core {
     const version = members.proposed?.version as Zxid | undefined
     if (version === undefined || version <= history.base || history.has(version)) return
     members.forgetProposal()
-    // Remove the proposed configuration from disk too. Its version is the zxid of a transaction
-    // that the log lacks. Once the log has grown past that zxid, a restarted member could no longer
-    // tell that the configuration was never committed.
+    // Remove the proposed configuration from disk too. We can tell that it was never committed,
+    // because its version is a zxid that the log lacks. After the log has grown past that zxid, a
+    // restarted member could no longer tell.
     this.persist([{ step: 'nextConfig', membership: members.proven }], [])
   }
 
@@ -378,8 +380,9 @@ export class Core {
   }
 
   notification(vote: Vote, state: SenderState, stance: Stance = NO_STANCE): Notification {
-    // Announce only a configuration whose commit is in this member's own history. This member may
-    // have heard of a newer configuration from another member, but it doesn't pass that one on.
+    // Announce the newest configuration that was committed in this member's own history. If the
+    // member has merely heard of a newer configuration from another member, it doesn't pass that
+    // one on.
     if (this.#configOf !== this.members.proven) {
       this.#configOf = this.members.proven
       this.#configText = printMembership(this.#announced(this.#configOf))
@@ -391,12 +394,12 @@ export class Core {
   }
 
   /**
-   * Returns the configuration to announce in votes. An observer with `observer.pinned` announces
-   * the configuration with version 0, unless the version comes from a reconfig.
+   * Returns the configuration to announce in votes. An observer with `observer.pinned` replaces the
+   * configuration's version with 0, unless a reconfig has set that version.
    *
-   * This protects Apache voters that have reconfig disabled. Such a voter stays at version 0. It
-   * restarts its election for every vote with a higher version, unless all addresses still resolve
-   * to the same IPs. The IPs do change when a pod is replaced.
+   * This protects Apache voters that have reconfig disabled, whose configuration stays at version
+   * 0. Such a voter restarts its election whenever a vote announces a higher version and a member's
+   * IP address has changed. IP addresses change whenever a pod is replaced.
    */
   #announced(config: Membership): Membership {
     const isStatic = counterOf(config.version as Zxid) === 0
@@ -427,9 +430,9 @@ export class Core {
   }
 
   /**
-   * Forgets a configuration that another member had reported, because that configuration turned out
-   * to belong to a different history. This member then uses its own committed configuration for
-   * quorums again.
+   * Forgets a configuration that this member had learned from another member, because it turned out
+   * to belong to a different history. This member goes back to counting quorums with its own
+   * committed configuration.
    */
   refuteHeard(): void {
     const { committed, proven } = this.members

@@ -1,9 +1,9 @@
 /**
  * Saves work for the followers that the leader doesn't need for a quorum. We call them spared
  * followers. The leader holds each proposal back from them, and sends it together with its commit.
- * So they wake up once for a write instead of twice, and no commit waits for them to log it
- * (`LogWriter.flushLater`). If a commit takes too long, the leader goes back to sending proposals
- * to all followers immediately.
+ * So they wake up once per write instead of twice. They can also log the proposal later
+ * (`LogWriter.flushLater`), because no commit waits for them. If a commit takes too long, the
+ * leader goes back to sending proposals to all followers immediately.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
@@ -25,8 +25,8 @@ const CREDIT_MAX = 1000
  */
 const BUSY_IN_FLIGHT = 8
 /**
- * After choosing the followers whose proposals are held back, the leader keeps that choice for
- * `TERM_FACTOR * deferAfterCommits` commits. Then it chooses again.
+ * Determines how long the leader keeps holding proposals back from the same followers. It chooses
+ * them again after `TERM_FACTOR` times as many commits as the option `deferAfterCommits` specifies.
  */
 const TERM_FACTOR = 32
 
@@ -46,8 +46,8 @@ export class DeferredProposals {
   #asked: readonly LinkId[] = []
   #spared: readonly LinkId[] = []
   /**
-   * The zxid of the last proposal that was sent to the followers whose proposals are held back
-   * (`#spared`).
+   * The leader holds proposals back from the followers in `#spared`. This is the zxid of the last
+   * proposal that they have been sent.
    */
   #sentTo: Zxid
   /**
@@ -56,14 +56,13 @@ export class DeferredProposals {
    */
   #watched: Zxid | undefined = undefined
   /**
-   * A score that grows with each commit, and drops sharply when a commit is late. While the score
-   * is negative, all followers get their proposals immediately.
+   * A score that grows with each commit, and drops sharply when a commit takes too long. While the
+   * score is negative, the leader holds no proposals back.
    */
   #credit = 0
   /**
-   * A countdown of commits. While proposals are held back from some followers, the leader stops
-   * doing so when this reaches 0. Otherwise, it must reach 0 before the leader starts to hold
-   * proposals back again.
+   * The number of commits until the leader next changes its mode. If it is holding proposals back,
+   * it stops when this reaches 0. If it isn't, it may start again when this reaches 0.
    */
   #left: number
 
@@ -120,9 +119,9 @@ export class DeferredProposals {
 
   /**
    * Decides whether to start or stop holding proposals back from some followers. Call this after
-   * commits. `isQuick` is true if this member's disk synced almost instantly. Proposals are held
-   * back only in that case. We then assume that the followers' disks are fast too, so asking fewer
-   * followers doesn't slow down commits.
+   * commits. Proposals are held back only if `isQuick` is true, which means that this member's disk
+   * synced almost instantly. We then assume that the followers' disks are fast too, so commits
+   * don't slow down if they depend on fewer followers.
    */
   afterCommits(isQuick: boolean): void {
     if (this.#credit < CREDIT_MAX) this.#credit++
@@ -137,9 +136,9 @@ export class DeferredProposals {
   }
 
   /**
-   * Called every half tick. The leader holds proposals back from the same followers for a fixed
-   * number of commits, and then chooses again. If commits are rare, that could take hours. So this
-   * method lowers the number of remaining commits as time passes.
+   * Called every half tick. The leader holds proposals back from the same followers until it has
+   * counted down a fixed number of commits. If commits are rare, that could take hours. So this
+   * method also advances the countdown as time passes.
    */
   onTick(): void {
     if (this.#spared.length > 0) this.#left -= this.#core.options.deferAfterCommits

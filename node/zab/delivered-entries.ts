@@ -14,11 +14,12 @@ const FIRST_SLOTS = 64
 const SLOT_BYTES = 20
 
 /**
- * Stores the entries of recent transactions as bytes in a few large chunks, oldest first. If each
- * entry were an object, it would live just long enough to be moved to V8's old generation and then
- * die, which is the most expensive case for the garbage collector. An entry may span several
- * chunks, so all chunks can have the same size. Once the history is full, old chunks are reused and
- * nothing is allocated.
+ * Stores the entries of recent transactions as bytes in a few large chunks, oldest first. We avoid
+ * one object per entry. Such objects would die soon after V8 has moved them to its old generation,
+ * which is the most expensive case for the garbage collector.
+ *
+ * All chunks have the same size, and an entry may span several of them. When old entries are
+ * removed, their chunks are reused, so in the steady state nothing is allocated.
  */
 export class DeliveredEntries {
   #zxids = new BigInt64Array(FIRST_SLOTS)

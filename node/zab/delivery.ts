@@ -1,8 +1,9 @@
 /**
- * Delivers a learner's backlog after UPTODATE (quorum.md "Learner synchronisation"), which means
- * applying it to the tree. The backlog is the history from the leader, which may be long, plus any
- * transactions that are committed meanwhile. It is delivered in slices, so that the member can
- * answer pings in between. Clients are served only once the whole backlog is delivered.
+ * Applies a learner's backlog of transactions to the tree after UPTODATE (quorum.md "Learner
+ * synchronisation"). The backlog consists of the history that the leader has sent, plus any
+ * transactions that have been committed since. It may be long, so it is applied in slices, and the
+ * member answers pings in between. The member serves clients only after the whole backlog has been
+ * applied.
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, type Zxid } from '../../lib/wire/ids.ts'
@@ -30,8 +31,8 @@ export class Delivery {
 
   /**
    * Applies the transactions up to the zxid `upTo`, which may increase from one call to the next.
-   * Returns false if they don't all fit into one turn of the event loop. In that case it sets the
-   * alarm `catchUp`, so that the rest is applied later.
+   * Returns false if there are too many for one turn of the event loop. In that case it applies
+   * only some, and sets the timer `catchUp` so that the rest are applied later.
    */
   proceed(upTo: Zxid): boolean {
     const { history, options } = this.#core
@@ -54,9 +55,10 @@ export class Delivery {
   }
 
   /**
-   * Returns the configuration to put into force, or undefined if there is none. There are two
-   * candidates, and the newer one wins: the last reconfig in the backlog, and `named`, the
-   * configuration that came with NEWLEADER. `named` is ignored if its reconfig isn't committed yet.
+   * Returns the configuration to put into force, or undefined if there is none. It is the newer of
+   * these two:
+   * - The configuration from the last reconfig that `proceed` has applied.
+   * - `named`, the configuration that came with NEWLEADER, unless its reconfig isn't committed yet.
    */
   configInForce(named: Membership | undefined): Membership | undefined {
     const isOpen = named !== undefined && isOpenReconfig(named, this.#core.history.delivered)

@@ -27,10 +27,10 @@ export type Facts = Readonly<Record<string, string | number | bigint | undefined
  */
 export type Step =
   /**
-   * Truncate the transaction log after the zxid in the field `log`. Delete every snapshot that is
-   * newer than the zxid in the field `tree` (ZOOKEEPER-4837). `tree` is never greater than `log`.
-   * If the data in memory is newer than `tree`, rebuild it as of that zxid. If no transaction on
-   * disk has the zxid `log`, or none has the zxid `tree`, the step fails and reports
+   * Truncate the transaction log after the zxid `log`. The field `tree` is a second zxid, which is
+   * never greater than `log`. Delete every snapshot that is newer than `tree` (ZOOKEEPER-4837). If
+   * the data in memory is newer than `tree`, rebuild the data as of that zxid. Each of the two
+   * zxids must belong to a transaction on disk. Otherwise the step fails and reports
    * `notTruncated`.
    */
   | { readonly step: 'truncate'; readonly log: Zxid; readonly tree: Zxid }
@@ -48,8 +48,8 @@ export type Step =
   | { readonly step: 'ensembleId'; readonly id: bigint }
   /**
    * Record a recovery, in which an administrator has declared one member's history to be the right
-   * one. If this member's log had lost transactions before the recovery, they no longer count as
-   * missing.
+   * one. If this member's log had lost transactions before the recovery, the log now counts as
+   * complete again.
    */
   | { readonly step: 'lineage'; readonly lineage: Lineage }
   /**
@@ -68,8 +68,8 @@ export interface Call {
   readonly attempt: number
   readonly port: 'quorum' | 'observerMaster'
   /**
-   * If true, the connection is only a probe of whether the other machine is reachable. The kernel
-   * accepts it even while the member's process is paused.
+   * If true, the connection only tests whether the other member's machine is reachable. That
+   * machine's kernel accepts connections even while the member's process is paused.
    */
   readonly isProof: boolean
 }
@@ -80,8 +80,9 @@ export type Effect =
       readonly to: readonly PeerId[]
       readonly notification: Notification
       /**
-       * What each other member has reported about the data on its disk. This member's notification
-       * contains such a report too, and `reportFor` adapts it to what the recipient has reported.
+       * The disk reports that this member has received from the other members. `notification`
+       * contains this member's own disk report. `reportFor` adapts that report for each recipient,
+       * based on the recipient's entry in `heard`.
        */
       readonly heard: Disks
     }
@@ -207,9 +208,9 @@ export type Effect =
       readonly reason: string
     }
   /**
-   * This member is now synchronised in `epoch`, and may serve clients. If `isHistoryWhole` is true,
-   * the tree already has all transactions of earlier epochs, so no further transaction of those
-   * epochs can arrive.
+   * This member is now synchronised in `epoch`, and may serve clients. `isHistoryWhole` is true if
+   * the tree already has all transactions of earlier epochs, so that only transactions of `epoch`
+   * will follow.
    */
   | {
       readonly do: 'serve'

@@ -44,23 +44,22 @@ function agrees(a: Ballot, b: Ballot): boolean {
   if (a.state === SenderState.looking || b.state === SenderState.looking) {
     return a.round === b.round && compareVotes(a, b) === 0
   }
-  // Don't require equal zxids and rounds from members of an established ensemble, because they may
-  // remember different ones for the same leader (ZOOKEEPER-1732, 1805).
+  // Both senders already follow or lead. Don't require their zxids and rounds to be equal, because
+  // they may remember different values for the same leader (ZOOKEEPER-1732, 1805).
   if (a.leader !== b.leader) return false
   return (a.version === 0) !== (b.version === 0) || a.peerEpoch === b.peerEpoch
 }
 
 /**
- * A member that finds no leader logs the reason after its `notify` timer has fired 5 times, which
- * takes a few seconds. It repeats the message each time the timer has fired 15 more times, which
- * takes half a minute.
+ * A member that finds no leader logs the reason after it has resent its vote 5 times, which takes a
+ * few seconds. It repeats the message after every 15 further resends, which take half a minute.
  */
 const FIRST_REMINDER_TURN = 5
 const REMINDER_TURNS = 15
 /**
- * How many times the `notify` timer must fire before the member may ask an administrator for a
- * decision. The first reports that the other members send about their disks were made at different
- * moments. They may show a conflict that doesn't exist, so the member waits for newer reports.
+ * How many times the member resends its vote before it may ask an administrator for a decision.
+ * Early in an election, the members' reports about their disks date from different moments.
+ * Together they may suggest a conflict that doesn't exist, so the member waits for newer reports.
  */
 const QUESTION_TURN = 3
 /**
@@ -166,9 +165,10 @@ export class Election {
   }
 
   /**
-   * Returns the vote with which this member starts. If this member has just failed to lead and
-   * isn't a candidate, the vote names no leader, but still carries this member's epoch and zxid. As
-   * a result, this member supports only candidates whose history is at least as new as its own.
+   * Returns the vote with which this member starts an election. If this member has just failed to
+   * lead, it may be excluded as a candidate. Its vote then names no leader, but still carries this
+   * member's epoch and zxid. That way, this member supports only candidates whose history is at
+   * least as new as its own.
    */
   #ownVote(): Vote {
     const vote = this.#disks.ownVote()
@@ -193,14 +193,14 @@ export class Election {
   }
 
   /**
-   * Joins a leader that has no quorum yet, but would have one if the looking voters joined it.
-   * Returns true if this member has joined. A leader can lack a quorum because a link broke, or
-   * because the leader was slow to open its port. Without the looking voters, the leader would give
-   * up, only to be elected again.
+   * Joins a leader that has no quorum yet, but would have one if the voters that are still looking
+   * for a leader joined it. Returns true if this member has joined. A leader can lack a quorum
+   * because a link broke, or because the leader was slow to open its port. If nobody joined it, the
+   * leader would give up, only to be elected again.
    *
-   * It isn't enough that a member says that it leads. An address in the configuration may be wrong,
-   * so that member could belong to another ensemble. So this member joins only if it elected that
-   * leader in the same round, or if both are known to belong to the same ensemble.
+   * A member that says that it leads could belong to another ensemble, because an address in the
+   * configuration may be wrong. So this member joins a leader in only two cases: this member
+   * elected it in the same round, or both are known to belong to the same ensemble.
    */
   #joinInNeed(): boolean {
     const { disk, survey, voting } = this.#core
@@ -222,8 +222,8 @@ export class Election {
   }
 
   /**
-   * Handles the oracle's permission to finish the election without the other voter. The oracle is
-   * an external tie-breaker for ensembles with two voters.
+   * Called when the oracle allows this member to finish the election without the other voter. The
+   * oracle is an external tie-breaker for ensembles with two voters.
    */
   onVerdict(token: number): void {
     if (!this.#oracle.takes(token)) return
@@ -255,9 +255,10 @@ export class Election {
   }
 
   /**
-   * Handles a member's report of what its disk holds. If the report shows that a candidate lacks
-   * acknowledged data, this member withdraws its vote for that candidate. Withdrawing a vote is
-   * safe, because Zab's safety depends on the promises made in the discovery phase, not on votes.
+   * Handles a member's report of what its disk holds. If the report shows that this member's
+   * candidate lacks acknowledged data, this member withdraws its vote. Withdrawing a vote is safe,
+   * because Zab's safety doesn't depend on votes. It depends on the epochs that members accept
+   * later, in the discovery phase.
    */
   onReport(from: PeerId, { stance, state }: Notification): void {
     const { disk, members } = this.#core
@@ -270,8 +271,9 @@ export class Election {
       const start = changed === 'ownVote' ? this.#ownVote() : this.#proposal
       this.#voteAgain(start, 'what the disks hold')
     }
-    // If a voter sent this disk report, don't end the election yet. The same notification also
-    // contains a vote, which is handled next and may be for a better candidate.
+    // If a voter sent this report, don't end the election yet, even if there is a quorum. The
+    // notification with the report also contains a vote. That vote is handled next, and may be for
+    // a better candidate.
     if (!this.#hasQuorum || !members.isVoter(from)) this.#evaluate()
   }
 
@@ -284,8 +286,8 @@ export class Election {
     if (notification.stance?.asks === true) this.#sendVote([from])
     if (!members.isVoter(from) || notification.state === SenderState.observing) return
     if (!members.isVoter(Number(notification.leader))) {
-      // This vote is for no known voter. It still shows that its sender is looking, and so no
-      // longer follows a leader.
+      // The leader in this vote isn't a voter that we know. But if the sender is looking for a
+      // leader, we still learn that it no longer follows one.
       if (notification.state === SenderState.looking) this.#established.delete(from)
       if (this.#isAheadWithoutVote(from, notification)) this.#onBallot(from, notification)
       return
@@ -303,9 +305,9 @@ export class Election {
   }
 
   /**
-   * Checks whether the sender is in a later election round and votes for nobody, but would support
-   * a candidate that is proposed in that round. To get the sender's vote, the other members must
-   * move to that round. The sender may be:
+   * Checks whether the sender is in a later election round and votes for nobody, although it could
+   * support a candidate. It will support only a candidate that is proposed in its own round. So the
+   * other members must move to that round to get its vote. Such a sender may be:
    * - an observer that becomes a voter through an uncommitted reconfig;
    * - a voter whose history conflicts with that of the others;
    * - a voter that is skipped as a candidate, because it has just failed to lead.
@@ -348,7 +350,8 @@ export class Election {
   }
 
   /**
-   * If this member has lost its data, checks whether it may vote again. If it may, it votes for the
+   * A member that has lost transactions may not vote until it has heard from every other voter.
+   * This method checks whether this member may vote again. If so, the member votes for the
    * candidate with the best history.
    */
   #helpTheBest(): void {
@@ -406,7 +409,7 @@ export class Election {
     return { ...this.#proposal, state: SenderState.looking, version: 2, ensembleId }
   }
 
-  /** Whether a quorum supports the proposal. */
+  /** Whether a quorum supports the leader that this member currently votes for. */
   get #hasQuorum(): boolean {
     const own = this.#ownBallot()
     return own.leader !== NO_VOTE && this.#disks.isFit(own) && this.#counts(this.#received, own)
@@ -424,12 +427,12 @@ export class Election {
    * an oracle as their tie-breaker, the leader alone counts as a quorum.
    *
    * A quorum in any one known configuration is enough, because following a leader is always safe.
-   * Requiring a quorum in both the committed and the proposed configuration could keep this member
-   * out forever, if it has seen a reconfig that the others never committed.
+   * We don't require a quorum in both the committed and the proposed configuration. This member may
+   * have seen a reconfig that the others never committed, and it might then never be able to join.
    *
    * If this member has just seen the leader fail, the members of the quorum must also confirm that
-   * the leader is serving them. Otherwise each voter that leaves the failed leader would rejoin it,
-   * because the other voters still seem to follow it.
+   * the leader works for them. Without that confirmation, each voter that leaves the failed leader
+   * would rejoin it, because the other voters still seem to follow it.
    */
   #isFollowed(ballot: Ballot, wouldFollow: (id: PeerId) => boolean = () => false): boolean {
     const { members, options } = this.#core
@@ -448,9 +451,9 @@ export class Election {
    */
   #isLed(ballots: ReadonlyMap<PeerId, Ballot>, leader: PeerId, ballot: Ballot): boolean {
     if (leader === this.#core.me) {
-      // A delayed message that names this member as leader may come from an election before this
-      // member restarted. The round number can't reveal that, because it is reset at each restart.
-      // So also check that the message contains this member's own current vote.
+      // The ballot names this member as leader, but it may be a delayed message from before this
+      // member restarted. Its round number can't reveal that, because round numbers are reset at
+      // each restart. So also check that the ballot's vote equals this member's own current vote.
       const isOwn = compareVotes(this.#core.ownVote(), ballot) === 0
       return isOwn && this.#core.voting.round === ballot.round
     }
@@ -470,9 +473,9 @@ export class Election {
   }
 
   /**
-   * Sends this member's vote to all voters. From a start or a recovery until this member first
-   * serves clients, the vote may also go to observers. The purpose is to learn from their answers
-   * what their disks hold.
+   * Sends this member's vote to all voters. After a start or a recovery, the vote may also go to
+   * observers, until this member first serves clients. The observers' answers tell this member what
+   * their disks hold.
    */
   #notifyAll(): void {
     const { me, members } = this.#core
@@ -510,9 +513,10 @@ export class Election {
   }
 
   /**
-   * Checks whether a second process with this member's id is leading the ensemble. It isn't enough
-   * that other voters name this id as their leader. They may not have noticed this member's restart
-   * yet, or may still be trying to connect to this member.
+   * Checks whether a second process with this member's id is leading the ensemble. Other voters may
+   * name this id as their leader even if there is no such process. They may not have noticed this
+   * member's restart yet, or may still be trying to connect to this member. So they are first given
+   * time to notice that their leader is gone.
    */
   #hasDouble(ballot: Ballot): boolean {
     const { initLimitTicks, leaderTimeoutMs, syncLimitTicks, tickTimeMs } = this.#core.options
@@ -586,8 +590,9 @@ export class Election {
 }
 
 /**
- * Checks whether the ballot's sender reports that it is being served by its leader. Some members'
- * ballots contain no such report (`stance`), and we assume that those members are being served.
+ * Checks whether the ballot's sender reports that its leader works: the leader has a quorum, has
+ * synchronised the sender, and doesn't seem stuck. If the ballot contains no such report
+ * (`stance`), we assume that the leader works.
  */
 function isContent({ stance }: Ballot): boolean {
   return stance === undefined || (stance.isServed && !stance.doubts)

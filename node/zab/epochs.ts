@@ -5,7 +5,7 @@
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 
-/** How far a member's history reaches. */
+/** The current epoch and the last zxid of a member, which show how up to date its history is. */
 export interface Summary {
   readonly currentEpoch: number
   readonly lastZxid: Zxid
@@ -67,8 +67,8 @@ export class EpochProposal {
 
 /**
  * In an ensemble of two voters, a voter that begins an epoch alone skips at least this many epochs.
- * The other voter is then outdated, and must not reach the same epoch. We assume that it starts
- * fewer new epochs than this.
+ * The absent voter's data is outdated from then on, so its epoch must stay below the new one. We
+ * assume that it begins fewer than this many epochs while it is absent.
  */
 const LONE_STRIDE = 16
 
@@ -77,10 +77,11 @@ const LONE_STRIDE = 16
  * (0 or 1) is the leader's position among the two voters. It is added to the epoch, so that the two
  * voters never choose the same epoch.
  *
- * This matters if the oracle doesn't know which voter has the newest history. First one voter and
- * later the other may then continue alone from the same state. With equal epochs, their
- * transactions would have equal zxids. Each voter would mistake the other's transactions for its
- * own, and their trees would differ forever. That is what happens in Apache ZooKeeper.
+ * An oracle (`oraclePath`) decides whether a voter may run alone, but it may not know which voter
+ * has the newest history. It may then allow first one voter, and later the other, to continue from
+ * the same state. If both chose the same epoch, their transactions would have equal zxids. Each
+ * voter would mistake the other's transactions for its own, and their trees would differ forever.
+ * That is what happens in Apache ZooKeeper.
  */
 export function loneEpoch(next: number, place: number): number {
   return (Math.floor(next / LONE_STRIDE) + 2) * LONE_STRIDE + place

@@ -25,11 +25,13 @@ export class FailedLeaders {
    * How long an elected leader may go without progress. This is also how long an election avoids
    * the members that have failed to lead.
    *
-   * The time depends on how many leaders have failed. Let f be the number of voters that the
-   * ensemble can lose. With at least one failure but fewer than f, the time is halved, so that the
-   * waits for several broken members don't add up. With f failures, it has its full value. More
-   * failures suggest that the network or the disks are slow for all members, so each further
-   * failure doubles the time.
+   * The time is normally `leaderTimeoutMs`, but changes as leaders fail. Let f be the number of
+   * voters that the ensemble can lose:
+   * - After 1 to f - 1 failures, the time is halved. That limits the total wait if several members
+   *   are broken.
+   * - After f failures, the time is `leaderTimeoutMs` again.
+   * - Each further failure doubles the time, because the network or the disks are probably slow for
+   *   all members.
    */
   get patienceMs(): number {
     const { initLimitTicks, leaderTimeoutMs, tickTimeMs } = this.#options

@@ -55,8 +55,8 @@ export class HandOver {
   }
 
   /**
-   * Whether the leader may stop proposing. It may once a possible successor has answered its ping,
-   * or if there is no possible successor to wait for.
+   * Whether the leader may stop proposing. That is allowed when a possible successor has answered
+   * the leader's ping. It is also allowed if there is no possible successor to wait for.
    */
   get mayBegin(): boolean {
     const candidates = this.#candidates()
@@ -64,9 +64,9 @@ export class HandOver {
   }
 
   /**
-   * Called when the leader stops proposing. If a particular successor was requested, this method
-   * restarts the timer that limits the wait for it. That successor may be far away, and may need
-   * another round trip to acknowledge the last proposal.
+   * Called when the leader stops proposing. If the hand-over is to a specific voter, this method
+   * restarts the timeout for that voter. The voter may be far away, and may need another round trip
+   * to acknowledge the last proposal.
    */
   onLastProposal(): void {
     if (this.to === undefined) return
@@ -81,7 +81,10 @@ export class HandOver {
     this.#isOverdue = true
   }
 
-  /** Steps down if that is possible now. */
+  /**
+   * Gives up the leadership if all proposals are committed and a successor is ready. If no voter
+   * can be the successor, the leader steps down anyway and an election follows.
+   */
   tryFinish(): void {
     const core = this.#core
     const { history } = core

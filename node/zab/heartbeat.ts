@@ -18,9 +18,8 @@ import { isQuorumOfAll } from './quorum.ts'
  */
 const PINGS_IN_TIMEOUT = 4
 /**
- * The leader checks every half tick whether it is making progress and hearing from a quorum. It
- * counts as stuck when this many checks have passed since its last progress, or since it last heard
- * from a quorum.
+ * A leader counts as stuck if it hasn't heard from a quorum for this many half ticks. Before it is
+ * established, it counts as stuck if it has made no progress for this long.
  */
 const STUCK_HALF_TICKS = 2
 
@@ -29,9 +28,9 @@ export class Heartbeat {
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   #isStuck = false
   /**
-   * The zxid of the last commit at the time of the previous check, half a tick ago. It is undefined
-   * if no proposal was waiting to be committed then. If the next check finds the same last commit,
-   * the leader is stuck.
+   * The zxid of the newest commit, as `checkBroadcast` last saw it. It is undefined if no proposal
+   * was waiting to be committed then. If this is still the newest commit at the next check, half a
+   * tick later, the leader is stuck.
    */
   #waitingAt: Zxid | undefined = undefined
 

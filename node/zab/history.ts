@@ -1,11 +1,15 @@
 /**
- * The end of this member's log as consensus remembers it:
+ * The newest entries of this member's log, which the consensus code keeps in memory:
  *
  *   base | e1 e2 ... ek | u1 u2 ... un
- *          delivered      logged or being logged, not known committed
+ *          delivered      logged or being logged, not known to be committed
  *
- * It has no gaps: each entry is the successor of the one before it or the first of a higher epoch.
- * A gap would reach every learner that synchronises from here (ZOOKEEPER-4925).
+ * `base` is the zxid just before the oldest entry. "Delivered" entries are committed, and have been
+ * applied to the tree.
+ *
+ * The entries have no gaps: each one directly follows the one before it, or is the first of a
+ * higher epoch. A gap would be passed on to every learner that synchronises from this member
+ * (ZOOKEEPER-4925).
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -114,8 +118,9 @@ export class History {
   }
 
   /**
-   * Extends `terms` into the past. `record` is another list of this history's terms, from the disk
-   * or from the leader, and may reach further back (see `withPast`).
+   * Adds older epochs to `terms`, which lists the range of transactions in each epoch. `record` is
+   * another such list for this history, from the disk or from the leader. It may reach further back
+   * than `terms` does (see `withPast`).
    */
   learnPast(record: Terms): void {
     this.#terms = withPast(this.terms, record)

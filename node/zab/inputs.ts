@@ -25,24 +25,26 @@ export interface Entry {
   readonly bytes: Uint8Array
 }
 
-/** A piece of the log on disk. */
+/** Consecutive entries that were read from the transaction log on disk. */
 export interface LogSlice {
   /** The transaction directly before the first entry. */
   readonly base: Zxid
   /**
-   * The log entry of `base`. `readLog` asks for the entries after some zxid, and this field is
-   * present only if `base` is exactly that zxid.
+   * The log entry of `base`. It is present only if `base` equals the zxid `after` in the `readLog`
+   * effect that asked for these entries.
    */
   readonly baseEntry?: Uint8Array | undefined
   /** The entries after `base`. There is always at least one. */
   readonly entries: readonly Entry[]
 }
 
-/** What a member's disk and memory hold between two roles. */
+/**
+ * What a member has on disk and in memory before it takes a new role, such as leader or follower.
+ */
 export interface DurableState {
   /**
-   * The last durable transaction that follows the snapshot without a gap. It is 0 if there is none,
-   * and -1 if the disk was lost.
+   * The zxid up to which the snapshot and the log hold all transactions durably, without a gap. It
+   * is 0 if there are no transactions, and -1 if the member has lost its data.
    */
   readonly lastLogged: Zxid
   /** Last transaction that the tree in memory contains; never above lastLogged. */
@@ -65,13 +67,14 @@ export interface DurableState {
    */
   readonly isIncomplete?: boolean
   /**
-   * Set only if the log has a gap in the middle. It is the zxid of a transaction that comes after
-   * the gap.
+   * If transactions are missing from the middle of the log, this is the zxid of a transaction after
+   * the missing ones. Otherwise it is undefined.
    */
   readonly holeUpTo?: Zxid | undefined
   /**
-   * The recent epochs and the last recovery of the history, as recorded on disk. The list of epochs
-   * (`lineage.terms`) is used only if the field `recent` is set too.
+   * What the disk records about the history's recent epochs, and about its last recovery from a
+   * lost quorum. The list of epochs (`lineage.terms`) is ignored if the field `recent` is
+   * undefined.
    */
   readonly lineage?: Lineage | undefined
   /**
@@ -114,9 +117,9 @@ export interface HandOverRequest {
   /** Voters that are chosen as the successor only if no other voter can take over. */
   readonly avoided?: readonly PeerId[]
   /**
-   * Extra time for the successor to answer. It is set only if the reason for the hand-over is that
-   * the leader is slow. If such a hand-over fails and an election follows, the former leader
-   * prefers other candidates to itself.
+   * Extra time for the successor to answer. It is set only if the leader is handing over because it
+   * is slow. If such a hand-over fails, the former leader prefers the other candidates in the
+   * election that follows.
    */
   readonly extraWaitMs?: number
 }
@@ -137,7 +140,9 @@ export const AlarmName = {
   ping: 'ping',
   /** The leader checks whether it has regained the quorum that it lost when a link broke. */
   quorum: 'quorum',
-  /** The next slice of a long history is sent to the learners that are catching up. */
+  /**
+   * It is time to send the next batch of past transactions to the learners that are catching up.
+   */
   catchUp: 'catchUp',
   /**
    * The leader sends some followers each proposal only together with its commit
@@ -145,8 +150,9 @@ export const AlarmName = {
    */
   deferred: 'deferred',
   /**
-   * The deadline for a hand-over of the leadership. On the old leader, the chosen successor must
-   * answer by this time. On a learner, the successor must show a sign of life by this time.
+   * The deadline in a hand-over of the leadership. The old leader waits until this alarm for its
+   * chosen successor to answer. A learner waits until this alarm for a sign of life from the
+   * successor.
    */
   handOver: 'handOver',
 } as const
@@ -164,10 +170,11 @@ export type Input =
    */
   | { readonly on: 'vote'; readonly from: PeerId; readonly notification: Notification }
   /**
-   * The election connection to `peer` broke (`peerDown`), or was restored (`peerUp`). After
-   * `peerDown`, this member shortens its waits for that peer, for example in an election. After
-   * `peerUp`, this member sends the peer its current vote. The peer's disk may have been replaced,
-   * so this member no longer assumes that it is the disk that was last synchronised.
+   * The election connection to `peer` has broken (`peerDown`) or has opened (`peerUp`). After
+   * `peerDown`, this member waits less long for that peer, for example in an election. After
+   * `peerUp`, this member sends the peer its current vote. It also stops assuming that the peer
+   * still has the data from its last synchronisation, because the peer's disk may have been
+   * replaced.
    */
   | { readonly on: 'peerDown'; readonly peer: PeerId }
   | { readonly on: 'peerUp'; readonly peer: PeerId }
@@ -183,8 +190,8 @@ export type Input =
    */
   | { readonly on: 'packets'; readonly link: LinkId; readonly packets: readonly QuorumPacket[] }
   /**
-   * A SNAP and its whole snapshot have been received. The snapshot is kept ready, but hasn't
-   * replaced the tree yet.
+   * A SNAP packet and the whole snapshot after it have been received. The snapshot hasn't replaced
+   * this member's tree yet.
    */
   | {
       readonly on: 'snapshot'
@@ -216,11 +223,14 @@ export type Input =
    */
   | { readonly on: 'notTruncated'; readonly token: number }
   /**
-   * The answer to `readLog`. The slice is undefined if a snapshot is cheaper, or if the log has a
-   * gap.
+   * The answer to `readLog`. `slice` is undefined if the log has a gap, or if sending the learner a
+   * snapshot would be cheaper than sending the transactions.
    */
   | { readonly on: 'logRead'; readonly token: number; readonly slice: LogSlice | undefined }
-  /** A write or sync failed. Only what was reported durable before counts as durable. */
+  /**
+   * A write or an fsync has failed. Only the data that was already reported as durable can be
+   * assumed to be on disk.
+   */
   | { readonly on: 'diskFailed'; readonly reason: string }
   /** The tree of this member differs from the leader's at the same transaction. */
   | { readonly on: 'wrongTree' }

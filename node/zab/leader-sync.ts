@@ -59,7 +59,8 @@ class Transfer {
   /** The kind of synchronisation, or undefined until it is decided. */
   means: SyncMeans | undefined = undefined
   /**
-   * The token of the `readLog` requests for this learner, or -1 if the log isn't being read for it.
+   * The number that identifies this learner's `readLog` requests and their answers. It is -1 if the
+   * transaction log isn't being read for this learner.
    */
   feed = -1
   isAwaitingLog = false
@@ -95,8 +96,8 @@ export class LearnerSync {
 
   /**
    * Begins to synchronise a learner. Later calls of `onCatchUp` and `onLogRead` continue the work.
-   * The work ends when the learner has been sent NEWLEADER (the phase `syncing`), or when its link
-   * is closed so that it starts again.
+   * The work ends when the learner has been sent NEWLEADER (the phase `syncing`). It also ends if
+   * we close the link to make the learner connect again.
    */
   begin(handle: LearnerHandle): void {
     const { history, options } = this.#core
@@ -110,9 +111,9 @@ export class LearnerSync {
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
-      // Also send `common`, the last transaction that both histories should share. From it, a
-      // zkcluster learner can see whether it has transactions that this leader lacks. If it does,
-      // it may save a copy of its data first, or refuse the snapshot (see `DiskAdmission`).
+      // Also send `common`, the last transaction that both histories should share. With it, a
+      // zkcluster learner can check whether it has transactions that this leader lacks. If so, the
+      // learner may save a copy of its data first, or refuse the snapshot (see `DiskAdmission`).
       this.#sendSnapshot(handle, common)
       return
     }
@@ -149,9 +150,9 @@ export class LearnerSync {
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
-    // A learner can verify its history only if it has `Feature.ancestry`, so we doubt those that
-    // lack it. If that feature is turned off on this leader, we trust every learner's zxid, as an
-    // Apache leader does.
+    // Only a learner with `Feature.ancestry` can check that its history matches ours, so we don't
+    // trust the zxid of any other learner. If that feature is turned off on this leader, we trust
+    // every learner's zxid, as an Apache leader does.
     const isProofExpected = (options.features & ~features & Feature.ancestry) !== 0
     return isProofExpected && lastLogged > 0n && !survey.hasSameDisk(id)
   }
@@ -162,7 +163,7 @@ export class LearnerSync {
    * An Apache learner keeps its transaction log when it gets a snapshot. At its next start, it
    * would replay any log entries that are newer than the snapshot. So if its log is longer than
    * ours, we first make it truncate the log, and send the snapshot when it connects again. Returns
-   * false if it has been told to truncate before, and its log is still too long.
+   * false if the learner's log is still too long after an earlier request to truncate it.
    */
   #replaceHistory(handle: LearnerHandle, max: Zxid): boolean {
     const { id, lastLogged, link } = handle
@@ -184,7 +185,7 @@ export class LearnerSync {
     return true
   }
 
-  /** Sends the next slices from memory. */
+  /** Sends each learner that is catching up its next slice of the history in memory. */
   onCatchUp(): void {
     for (const handle of this.#handles.values()) this.#continue(handle)
   }
@@ -204,10 +205,10 @@ export class LearnerSync {
     const transfer = this.#transferTo(handle)
     if (transfer.means === undefined) {
       const peer = handle.lastLogged
-      // Send a snapshot if the learner's last transaction isn't in our log. Without one, the
-      // learner would have to truncate across epochs, which Apache learners can't do. No snapshot
-      // is needed if the learner's last zxid has the counter 0. Such a zxid isn't a transaction,
-      // but means that the learner has everything before that epoch.
+      // Send a snapshot if the learner's last transaction isn't in our log. The alternative would
+      // be to make the learner truncate its log across epochs, which Apache learners can't do. No
+      // snapshot is needed if the learner's last zxid has the counter 0. Such a zxid isn't a
+      // transaction. It means that the learner has all transactions of the earlier epochs.
       const common =
         slice === undefined ? NO_COMMON_POINT : { zxid: slice.base, entry: slice.baseEntry }
       if (slice === undefined || (slice.base !== peer && counterOf(peer) !== 0)) {
@@ -266,10 +267,10 @@ export class LearnerSync {
     this.#sendAncestry(handle, common)
     const { history, options } = this.#core
     const max = this.#source.committedTo()
-    // A leader that isn't established yet first applies its uncommitted transactions to its tree,
+    // A leader that isn't established yet has uncommitted transactions. Apply them to its tree now,
     // so that the snapshot includes them. An Apache leader always does that.
     //
-    // The reason is that these transactions may have been committed, and the learner may have
+    // An earlier leader may have committed these transactions, and the learner may have
     // acknowledged them. The snapshot replaces the learner's log, which holds them. If they were
     // sent after the snapshot, the learner could crash before they arrive, and would lose them.
     const tail = history.deliverTo(max)
@@ -322,9 +323,9 @@ export class LearnerSync {
       link: handle.link,
       after,
       upTo: this.#core.history.base,
-      // With `isLimited`, the read gives up if a snapshot would be cheaper than a DIFF. Allow that
-      // only until the kind of synchronisation is decided. Once a DIFF has begun, it is too late to
-      // switch to a snapshot.
+      // With `isLimited`, the read gives up if a snapshot would be cheaper than a DIFF. Set it only
+      // while we can still choose between the two. Once a DIFF has begun, it is too late to switch
+      // to a snapshot.
       isLimited: transfer.means === undefined,
       maxEntries: this.#core.options.sliceCount,
       maxBytes: SLICE_BYTES,

@@ -1,11 +1,13 @@
 /**
- * Decides when a learner abandons a leader that has fallen silent (decision 18). Leaving only helps
+ * Decides when a learner abandons a leader that has fallen silent (decision 18). Leaving helps only
  * if the other voters can elect another leader. So after half of the leader's timeout has passed in
- * silence, the learner asks the other voters whether they still hear the leader. When the timeout
- * ends, the learner leaves if a quorum of voters has also lost touch with the leader or doesn't
- * follow it. Without such a quorum, initLimit and syncLimit apply as they do in Apache.
+ * silence, the learner asks the other voters whether they still hear the leader.
  *
- * The learner measures time by counting how many times its own timer has fired. So a pause of its
+ * When the timeout ends, the learner counts the voters that don't hear the leader either, or don't
+ * follow it. If they make up a quorum, the learner leaves. Otherwise it keeps waiting, and
+ * initLimit and syncLimit apply as they do in Apache.
+ *
+ * The learner measures time in "checks", which are the firings of its own timer. So a pause of its
  * own process doesn't count as silence of the leader.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
@@ -16,17 +18,20 @@ import type { Core } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import { isQuorumOfAll, withoutOther } from './quorum.ts'
 
-/** How many times the learner checks on its leader within the leader's time limit. */
+/**
+ * The learner checks periodically whether it has heard from its leader. This many checks fit into
+ * the leader's timeout.
+ */
 const LIMIT_CHECKS = 8
 const DOUBT_CHECKS = LIMIT_CHECKS / 2
 /**
- * While the leader is in doubt, the other voters are asked at every check whether they still hear
- * it. An answer stays valid for this many checks.
+ * If the leader stays silent, the learner asks the other voters at every periodic check whether
+ * they still hear the leader. An answer stays valid for this many checks.
  */
 const ANSWER_CHECKS = 2
 /**
- * The link to the leader counts as quiet after this many checks without a packet. On a working
- * link, a ping arrives about every two checks.
+ * The link to the leader counts as quiet if no packet has arrived during this many periodic checks
+ * in a row. On a working link, a ping arrives about every two checks.
  */
 const QUIET_CHECKS = 3
 
@@ -77,19 +82,20 @@ export class LeaderWatch {
   #isLeaderStuck = false
   #hasHeard = false
   /**
-   * `#silentChecks` counts the checks since the leader last showed that it is working.
-   * `#quietChecks` counts the checks since anything at all arrived from the leader.
+   * Two measures of the leader's silence, counted in periodic checks (`onAlarm`). `#silentChecks`
+   * counts since the leader last showed that it is working. `#quietChecks` counts since anything at
+   * all arrived from the leader, even a ping which says that the leader is stuck.
    */
   #silentChecks = 0
   #quietChecks = 0
   /** True if the leader has shown that it is alive and reachable since it last fell silent. */
   #isBack = false
-  /** How long a suspected network outage has kept the leader silent, counted in checks. */
+  /** How long a suspected network outage has lasted, counted in periodic checks (`onAlarm`). */
   #outageChecks = 0
   #durable: Zxid
   /**
-   * `#last` is the last logged zxid, and `#delivered` is the last committed one. Both are recorded
-   * at each check.
+   * `#last` is this member's last logged zxid, and `#delivered` is its last committed one. Both
+   * hold the values that they had at the most recent periodic check (`onAlarm`).
    */
   #last: Zxid
   #delivered: Zxid
@@ -130,15 +136,15 @@ export class LeaderWatch {
     if (type !== PacketType.ping && type !== PacketType.upToDate) return
     const notes = readPingNotes(authinfo)
     this.#statedMs = notes['leader-timeout']
-    // An Apache leader doesn't report that it is stuck. We consider it stuck if proposals stay
-    // uncommitted.
+    // An Apache leader doesn't tell us when it is stuck. So we suspect that it is stuck whenever
+    // this member has proposals that aren't committed yet.
     const hasOpen = this.#isServed && this.#core.history.undelivered > 0
     this.#isLeaderStuck = this.#statedMs === undefined ? hasOpen : notes.stuck !== undefined
   }
 
   /**
-   * Called when part of a snapshot or packet arrives, or when the leader's machine accepts the test
-   * connection from `probe`.
+   * Records a sign of life from the leader. That is the arrival of a part of a snapshot or packet,
+   * or the success of a test connection to the leader's machine (`Watched.probe`).
    */
   onReached(): void {
     this.#isLeaderStuck = false
@@ -177,7 +183,8 @@ export class LeaderWatch {
     }
     this.#silentChecks++
     if (!this.doubts) return false
-    // The other voters were first asked at `DOUBT_CHECKS`, and should have answered by now.
+    // The other voters were first asked about the leader when `#silentChecks` reached
+    // `DOUBT_CHECKS`. If too few of them have answered by now, suspect a network outage.
     if (this.#silentChecks > DOUBT_CHECKS && this.#isCutOff) this.#outageChecks = this.#silentChecks
     if (this.#isGivenUp) return true
     this.#ask()
@@ -185,8 +192,9 @@ export class LeaderWatch {
   }
 
   /**
-   * Called when the leader turns out to be alive and reachable after a silence. The silence may
-   * have been a network outage, and the leader's connections may still be recovering from it.
+   * Called when the leader turns out to be alive and reachable after a silence. The silence is
+   * recorded as a possible network outage. That gives the leader extra time, because its
+   * connections may still be recovering.
    */
   #onBack(): void {
     if (!this.#isBack) this.#outageChecks = this.#silentChecks
@@ -194,8 +202,9 @@ export class LeaderWatch {
   }
 
   /**
-   * The number of checks without a sign of progress after which this member may abandon the leader.
-   * If the leader runs Apache and still sends pings, the checks add up to at least syncLimit.
+   * The number of periodic checks without a sign of progress after which this member may abandon
+   * the leader. If the leader runs Apache and is still sending pings, the number is raised so that
+   * this member waits at least syncLimit.
    */
   get #limitChecks(): number {
     const { syncLimitTicks, tickTimeMs } = this.#core.options
@@ -222,8 +231,8 @@ export class LeaderWatch {
   get #hasLife(): boolean {
     if (this.#learner.isBusy()) return true
     if (!this.#hasHeard || !this.#isLeaderStuck) return this.#hasHeard
-    // Don't blame the leader if this member's own acknowledgements are late, because they would
-    // hold up any other leader too.
+    // The leader seems stuck. Don't blame it if this member is itself late with writing and
+    // acknowledging proposals. This member would hold up any other leader in the same way.
     const { delivered } = this.#core.history
     const isLate = this.#isServed && this.#last > delivered && this.#last > this.#durable
     return delivered > this.#delivered || isLate
@@ -231,9 +240,10 @@ export class LeaderWatch {
 
   #ask(): void {
     const { contacts, isObserver, me, members, voting } = this.#core
-    // Be more patient with an Apache leader, because its administrator has chosen syncLimit to
-    // allow for garbage collection pauses. Open a test connection to such a leader. If the
-    // connection succeeds, the leader's machine is up, and the leader doesn't count as silent.
+    // Be more patient with an Apache leader, because it may just be pausing for a garbage
+    // collection. Its administrator has chosen syncLimit to allow for such pauses. So open a test
+    // connection to the leader. If that succeeds, the leader's machine is up, which counts as a
+    // sign of life.
     const isProbed = this.#isUnstated && this.#quietChecks >= QUIET_CHECKS
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
     const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
@@ -250,9 +260,10 @@ export class LeaderWatch {
   #opinionOf(id: PeerId): Opinion['kind'] | undefined {
     const opinion = this.#opinions.get(id)
     if (opinion === undefined) return undefined
-    // A voter's opinion of the leader normally expires. It doesn't if the voter runs Apache or an
-    // old zkcluster version, because we can't ask such a voter again. Such a voter sends votes only
-    // while it looks for a leader, and at growing intervals.
+    // What a voter has said about the leader normally expires after ANSWER_CHECKS checks. It stays
+    // valid if the voter runs Apache or an old zkcluster version, because we can't ask that voter
+    // for a newer answer. That voter sends votes only while it looks for a leader, and the
+    // intervals between them grow.
     const isRecent = this.#silentChecks - opinion.atCheck <= ANSWER_CHECKS
     return isRecent || this.#core.contacts.givesNoStance(id) ? opinion.kind : undefined
   }
@@ -273,8 +284,9 @@ export class LeaderWatch {
     // last to recover. TCP doubles its pause after each retransmission, so a connection can stay
     // silent for up to twice the length of the outage.
     if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
-    // The leader itself reports `doubts` when it is stuck. Its report counts towards the quorum
-    // only if this member can't even connect to the leader.
+    // Leave if a quorum of voters doubts the leader or doesn't follow it. A leader that is stuck
+    // also answers with `doubts` about itself. That answer counts towards the quorum only if this
+    // member can't even connect to the leader.
     const isShutOut = this.#learner.isConnecting()
     return this.#isQuorum(id => {
       const opinion = this.#opinionOf(id)

@@ -299,20 +299,22 @@ export class Leader {
       return
     }
     if (this.#proposal.decided === undefined) {
-      // Record the accepted epoch of every learner. This includes observers, because an observer
-      // may be a voter in the proposed configuration. The new epoch will be higher than every
-      // recorded one, but only voters count towards the quorum that decides it (ZOOKEEPER-2959).
+      // Record the accepted epoch of every learner, so that the new epoch will be higher than all
+      // of them. This includes observers, because an observer may be a voter in the proposed
+      // configuration. But the new epoch is chosen only when a quorum of voters has reported
+      // (ZOOKEEPER-2959).
       if (this.#proposal.offer(handle.id, accepted, members.rules)) this.#accept()
       return
     }
     if (this.#phase !== 'accepting') this.#offer(handle)
-    // As long as a quorum can commit, don't end the epoch just because one voter can't join it.
-    // That voter acts as an observer until the next epoch.
+    // This learner may be a voter that can't join the current epoch (see below). If the others can
+    // commit without it, don't start a new epoch for its sake. It acts as an observer until the
+    // next epoch.
     if (this.isEstablished && this.#broadcast.canCommit) return
-    // Start a new epoch if this voter can't join the current one. That happens if the voter has
-    // accepted a later epoch. It also happens if the voter has accepted this epoch, but its
-    // ACKEPOCH was lost when its link broke. The voter would send ACKEPOCH again, but only the
-    // first one for an epoch counts towards the quorum.
+    // Start a new epoch if this voter can't join the current one. One cause is that the voter has
+    // accepted a later epoch. The other is that it has accepted this epoch, but its link broke and
+    // its ACKEPOCH was lost. Sending ACKEPOCH again doesn't help, because only a voter's first
+    // ACKEPOCH for an epoch counts towards the quorum.
     const isLost = this.#phase === 'promises' && !this.#promises.has(handle.id)
     if (
       members.isVoter(handle.id) &&
@@ -374,11 +376,14 @@ export class Leader {
   }
 
   /**
-   * Chooses the ensemble id: this member's own id, a follower's id, or a new one. If this member
-   * has an id, it never adopts a different id from a follower. That follower would then see its own
-   * id on the leader, and wrongly conclude that they share a history. No new id is created if the
-   * quorum includes an Apache member. Apache members don't store the id, so the next leader might
-   * not know it.
+   * Chooses the ensemble id. It may be the id that this member has stored, one that a follower has
+   * stored, or a new one.
+   *
+   * A member that has an id never adopts a different one from a follower. Otherwise that follower
+   * would see that the ids match, and wrongly conclude that it shares the leader's history.
+   *
+   * No new id is created if the quorum includes an Apache member. Apache members don't store the
+   * id, so the next leader might not know it.
    */
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core
@@ -562,16 +567,16 @@ export class Leader {
     this.#links.delete(link)
     this.#syncs.forget(link)
     if (this.#handles.get(handle.id) === handle) this.#handles.delete(handle.id)
-    // Update the list of links that get new transactions, but only if this link was on it. A
-    // connection that merely tested the port never was.
+    // If this link was receiving new transactions, remove it from the broadcast's lists. Skip that
+    // work for other links, such as a connection that merely tested the port.
     if (handle.isAtLeast('syncing')) this.#broadcast.refresh()
     if (handle.isAtLeast('synced')) this.#leadership.onLinkLost(handle.id)
   }
 
   /**
-   * Called when a learner has received another part of a long history. As long as the transfer
-   * makes progress, the leader keeps waiting for its quorum, even beyond initLimit. Learners that
-   * are already synchronised send nothing during this wait, so their timeouts are restarted too.
+   * Called when the synchronisation of a learner has made progress. As long as it does, the leader
+   * keeps waiting for its quorum, even beyond initLimit. The timeouts of the learners that are
+   * already synchronised are restarted too, because those learners send nothing while they wait.
    */
   #onHistoryMoves(): void {
     if (this.isEstablished) return

@@ -57,7 +57,10 @@ export class Leadership {
     this.#isAlone = core.members.isAlone
   }
 
-  /** Restarts the time limit, because a phase has begun or a long transfer is making progress. */
+  /**
+   * Restarts the timeout (initLimit or syncLimit) of the leader's current phase. Call this when a
+   * phase begins, or when a long transfer makes progress.
+   */
   extend(): void {
     this.#phaseHalfTicks = 0
   }
@@ -103,8 +106,9 @@ export class Leadership {
   onLinkLost(id: PeerId): void {
     if (this.#core.members.isVoter(id)) this.#lost.add(id)
     if (!this.#leader.isEstablished() || this.#isFollowed) return
-    // `#searching` holds the voters that were last heard without this leader. This leader has since
-    // told them that it has a quorum, so assume that they are now connecting to it.
+    // `#searching` holds the voters that were last heard looking for a leader or following another
+    // one. This leader has since told those voters that it has a quorum, so assume that they are
+    // now connecting to it.
     this.#searching.clear()
     const afterMs = this.#core.options.tickTimeMs / 4
     this.#core.emit({ do: 'setAlarm', name: AlarmName.quorum, afterMs })
@@ -115,8 +119,8 @@ export class Leadership {
   }
 
   /**
-   * Asks the oracle again if this member leads without the other voter. Call this each time an
-   * operation waits for a quorum.
+   * If this member leads a two-voter ensemble alone, asks the oracle (the external tie-breaker)
+   * whether it may continue. Call this each time an operation waits for a quorum.
    */
   consult(): void {
     if (this.#isAlone && !this.#isAccompanied) this.#oracle.ask()
@@ -135,8 +139,9 @@ export class Leadership {
         this.#core.leave('no other voter follows, and the oracle does not speak for it')
       }
     } else if (!wasAlone && (phase === 'accepting' || phase === 'promises')) {
-      // Step down to begin a new epoch. The other voter hasn't accepted the current epoch, so it
-      // could later begin its own epoch with the same number (see `loneEpoch`).
+      // Step down, so that this member can begin an epoch that is reserved for leading alone (see
+      // `loneEpoch`). The current epoch isn't safe. The other voter hasn't accepted it, and so
+      // could later begin its own epoch with the same number.
       this.#core.leave('an epoch without the other voter is needed', me)
     } else {
       if (!wasAlone) this.#core.note('leads without the other voter', { why: 'the oracle says 1' })

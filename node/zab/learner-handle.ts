@@ -8,7 +8,10 @@ import { Silence } from './liveness.ts'
 export type HandlePhase =
   /** The learner has connected, but sent nothing. */
   | 'connected'
-  /** FOLLOWERINFO or OBSERVERINFO has arrived, and the learner waits for the epoch. */
+  /**
+   * FOLLOWERINFO or OBSERVERINFO has arrived. The learner is waiting for LEADERINFO, which carries
+   * the new epoch.
+   */
   | 'registered'
   /** LEADERINFO is sent. */
   | 'offered'
@@ -100,17 +103,17 @@ export class LearnerHandle {
   #acked: Zxid = NO_ZXID
   #hasSpace = true
   /**
-   * `#awaited` is a zxid that the learner has yet to acknowledge. It was the last one in the
-   * leader's log when the wait began. `#awaitedHalfTicks` is how long the leader has waited for
-   * that ack.
+   * These fields detect a learner that has stopped logging proposals. The leader notes the last
+   * zxid of its own log in `#awaited`, and waits for the learner to acknowledge it.
+   * `#awaitedHalfTicks` is how long the leader has waited so far.
    */
   #awaited: Zxid = NO_ZXID
   #awaitedHalfTicks = 0
   #confirmedRound = 0
   /**
-   * Set if another process has connected with this learner's id. `resets` is the value of
-   * `Silence.resets` at that moment. That counter rises when this learner is heard from, so a
-   * higher value shows that the learner is still alive.
+   * Set if another process has connected with this learner's id. The counter `silence.resets` rises
+   * whenever this learner is heard from, and `resets` stores its value at that moment. If the
+   * counter has risen since, this learner is still alive.
    */
   #rival: { readonly processId: bigint; readonly resets: number } | undefined = undefined
   /** The round number of each unanswered ping, oldest first. */
@@ -222,9 +225,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Whether `former` is another process with the same id, and may still be alive. `former` counts
-   * as alive only if it has sent something recently. An open link isn't enough, because the link of
-   * a crashed machine stays open too.
+   * Checks whether the learner `former`, which has the same id as this learner, is a different
+   * process that may still be alive. `former` counts as alive only if it has sent something
+   * recently. An open link isn't enough, because the link of a crashed machine stays open too.
    */
   mayBeDuplicateOf(former: LearnerHandle): boolean {
     const { processId } = this.#introduction
@@ -233,10 +236,10 @@ export class LearnerHandle {
   }
 
   /**
-   * Checks whether this learner has sent anything since `rival` first connected with the same id.
-   * If it hasn't, `rival` may be this same learner after a quick restart. In both cases the leader
-   * refuses `rival` for now. If this learner stays silent, a later connection from `rival` replaces
-   * this link.
+   * Checks whether this learner has sent anything since `rival`, another process with the same id,
+   * first connected. If this learner has been silent, `rival` may simply be its restarted process.
+   * The leader refuses `rival` for now, whatever the result. If this learner stays silent, a later
+   * connection from `rival` replaces this learner's link.
    */
   isAliveBeside(rival: LearnerHandle): boolean {
     const { processId } = rival.#introduction
@@ -264,9 +267,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Called every half tick. Returns whether the learner is stalled: it answers pings, but has taken
-   * longer than `limitTicks` to log a proposal. This applies even if the proposal was committed by
-   * a quorum of other members (quorum.md "Liveness").
+   * Checks whether the learner is stalled: it answers pings, but has taken longer than `limitTicks`
+   * to log a proposal. The learner counts as stalled even if a quorum of other members has
+   * committed that proposal (quorum.md "Liveness"). Call this every half tick.
    */
   isStalled(lastLogged: Zxid, limitTicks: number): boolean {
     if (this.isObserver || this.phase !== 'upToDate') return false
@@ -281,9 +284,10 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
-    // Answers are matched to pings by their order. When `#pings` is full, further pings are only
-    // counted. Recording resumes only after all counted pings have been answered. Otherwise answers
-    // would be matched to the wrong rounds.
+    // An answer is matched to its ping by its position in `#pings`. When `#pings` is full, further
+    // pings are only counted in `#furtherPings`. Don't add to `#pings` again until all counted
+    // pings have been answered. Otherwise the answer to a counted ping could be matched to a later
+    // ping.
     if (this.#pings.length < PINGS_MAX && this.#furtherPings === 0) this.#pings.push(round)
     else this.#furtherPings++
   }

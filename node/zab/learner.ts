@@ -46,10 +46,9 @@ import { SyncBuffer } from './sync-buffer.ts'
 import { APPOINTED_ROUND, type Decision } from './vote.ts'
 
 /**
- * The time that one message may take on an open connection. `expectSignOfLife` computes its
- * deadline from this time, while the learner is connecting to a leader that may be down. If that
- * leader misses the deadline only because it is slow, the learner finds it again in the next
- * election.
+ * The time that is allowed for one message to cross an open connection. `expectSignOfLife` uses it
+ * to set a deadline for a leader that may be down. If the leader is only slow and misses the
+ * deadline, the learner finds that leader again in the next election.
  */
 const ONE_WAY_MS = 500
 
@@ -139,10 +138,10 @@ export class Learner {
   }
 
   /**
-   * Sets a deadline for a leader that may be down. It is called if the leader was appointed in a
-   * hand-over, or if our election connection to it has ended. The leader must accept our connection
-   * or announce that it leads before the deadline. The deadline allows `ONE_WAY_MS` for each of the
-   * `messages`.
+   * Sets a deadline for a leader that may be down. The leader must accept our connection or
+   * announce that it leads before the deadline. Call this if the leader was appointed in a
+   * hand-over, or if our election connection to it has ended. `messages` is the number of network
+   * trips to allow for, each of which may take `ONE_WAY_MS`.
    */
   expectSignOfLife(messages: number): void {
     if (this.#expectsSignOfLife) return
@@ -185,10 +184,10 @@ export class Learner {
   }
 
   /**
-   * Stops following the leader if this voter is connected as an observer and the ensemble needs its
-   * acks. An observer acknowledges nothing, yet an Apache leader still counts such a voter towards
-   * its quorum. If the other voters aren't a quorum by themselves, that leader can commit nothing.
-   * Leaving forces a new epoch, in which this voter's acks count.
+   * Leaves the leader if this member is a voter that is connected as an observer, and the ensemble
+   * needs its acks. While it observes, this member acknowledges nothing, but an Apache leader still
+   * counts it as part of its quorum. That leader then can't commit anything unless the other voters
+   * form a quorum by themselves. Leaving forces a new epoch, in which this voter's acks count.
    */
   #leaveIfVoteIsNeeded(): void {
     const { contacts, isObserver, me, members } = this.#core
@@ -245,8 +244,8 @@ export class Learner {
       case 'notTruncated':
         if (input.token !== this.#token) return
         // The log can't be truncated, so ask the leader for a snapshot, which replaces both the log
-        // and the tree in one step. Emptying the log first would be unsafe. After a crash, the
-        // member would vote with a high epoch but without any transactions.
+        // and the tree in one step. Emptying the log first would be unsafe. If the member then
+        // crashed, it would restart and vote with a high epoch but without any transactions.
         this.#core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
         // The history in memory has already been truncated, but the log on disk hasn't. So leave
         // the leader, and reload the history from disk.
@@ -413,9 +412,10 @@ export class Learner {
   #depose(): void {
     if (this.#servedBy !== undefined) {
       const reason = `observer master ${this.#servedBy} is silent (${this.#phase})`
-      // An observer master sends nothing while it searches its log for the transactions that we
-      // need, so it may only be slow. If it went silent before it had synchronised us, record a
-      // failure. After repeated failures, this member waits longer for the next observer master.
+      // A silent observer master may only be slow, because it sends nothing while it searches its
+      // log for the transactions that we need. So if it went silent before it had synchronised us,
+      // record a failure. Repeated failures make this member wait longer for the next observer
+      // master.
       if (this.#watch.isServed) this.#core.leave(reason)
       else this.#core.leaveFailed(this.#servedBy, reason)
       return
@@ -528,9 +528,10 @@ export class Learner {
     if (this.#admission.asksForSnapshot()) return
     const mustResync = disk.resync !== undefined
     if (received.type === PacketType.diff) {
-      // If this member needs a snapshot to replace its data, refuse a DIFF. Applying the DIFF would
-      // mean deleting our old history before the new history has arrived. That is safe only if the
-      // leader's history is empty (zxid 0), so only that DIFF is accepted.
+      // If this member's data must be replaced, it needs a snapshot, so refuse a DIFF. To use a
+      // DIFF, the member would have to delete its old history before the new history has arrived.
+      // The only exception is a DIFF with zxid 0. The leader's history is then empty, so the
+      // deletion is safe.
       if (mustResync && received.zxid !== 0n) this.#core.leave('a DIFF cannot repair this log')
       else if (mustResync) this.#begin(new SyncBuffer('reset', NO_ZXID))
       else if (history.last < 0n) this.#core.leave('a DIFF cannot repair a lost database')
@@ -599,10 +600,11 @@ export class Learner {
   }
 
   /**
-   * Adds a step that saves the leader's configuration. Even after a crash, the saved configuration
-   * must be at least as new as every reconfig in this member's log. So if the leader's
-   * configuration is newer than ours, it is saved before the log is updated. If it is older, it is
-   * saved afterwards, when our newer reconfig has been truncated from the log.
+   * Adds a step that saves the leader's configuration. The saved configuration must never be older
+   * than a reconfig in this member's log, even if the member crashes between two steps. So if the
+   * leader's configuration is newer than ours, it is saved before the log is updated. If it is
+   * older than ours, it is saved afterwards, once our newer reconfig has been truncated from the
+   * log.
    */
   #takeConfig(config: Membership | undefined, steps: Step[]): void {
     if (config === undefined) return
@@ -626,9 +628,10 @@ export class Learner {
   }
 
   /**
-   * Handles the packets that follow NEWLEADER. A commit is recorded here, but its transaction isn't
-   * applied before UPTODATE, because until then the leader may lack a quorum. This method also
-   * records the commits that arrive while the earlier ones are being applied.
+   * Handles the packets that follow NEWLEADER. Commits are only recorded here. Their transactions
+   * aren't applied before UPTODATE, because until then the leader may lack a quorum. After
+   * UPTODATE, this method keeps recording new commits while the earlier transactions are being
+   * applied.
    */
   #afterNewLeader(received: QuorumPacket): void {
     switch (received.type) {

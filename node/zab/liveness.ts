@@ -1,7 +1,7 @@
 /**
- * Measures how long a link has been silent, by counting the member's own half-tick alarms. A pause
- * of the member's own process counts as only one half tick, so it doesn't make the link look dead
- * (quorum.md "Liveness").
+ * Measures how long a link has been silent, by counting how many times the member's half-tick timer
+ * has fired. If the member's own process is paused, the timer fires only once afterwards. So such a
+ * pause doesn't make the link look dead (quorum.md "Liveness").
  */
 export class Silence {
   /** The number of times that something was received. */

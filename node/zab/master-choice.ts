@@ -4,7 +4,9 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 export class MasterChoice {
   readonly #failuresMax: number
   #attempts: number
-  /** The number of followers that this observer has tried since one last accepted it. */
+  /**
+   * The number of attempts to connect to a follower since a follower last accepted this observer.
+   */
   #failures = 0
 
   constructor(me: PeerId, failuresMax: number) {

@@ -50,10 +50,10 @@ export function configOfTxn(bytes: Uint8Array): Membership | undefined {
 }
 
 /**
- * Checks whether the reconfig that proposed a configuration is still uncommitted. `delivered` is
- * the last committed zxid. A configuration's version is normally the zxid of its reconfig. But an
- * ensemble's first configuration comes from no reconfig, and its version is a zxid with the counter
- * 0.
+ * Checks whether a configuration comes from a reconfig that is still uncommitted. `delivered` is
+ * the last committed zxid, and a configuration's version is the zxid of its reconfig. The exception
+ * is an ensemble's first configuration, which no reconfig created. It is recognised by the counter
+ * 0 in its version.
  */
 export function isOpenReconfig({ version }: Membership, delivered: Zxid): boolean {
   return version > delivered && counterOf(version as Zxid) !== 0
@@ -81,8 +81,8 @@ export class Members {
   #isAlone = false
 
   /**
-   * With reconfig disabled `lastSeen` is ignored: it comes from a file that was left behind when
-   * reconfig was still enabled (quorum.md "Configuration text").
+   * If reconfig is disabled, `lastSeen` is ignored. It can then only come from a file that was left
+   * behind when reconfig was still enabled (quorum.md "Configuration text").
    */
   constructor(committed: Membership, lastSeen: Membership, isReconfigEnabled: boolean) {
     this.isReconfigEnabled = isReconfigEnabled
@@ -101,9 +101,9 @@ export class Members {
    * The configuration that is in force according to this member's own history or its leader.
    *
    * Reports from other members are ignored here, because they can be wrong. For example, an Apache
-   * member that has synchronised with a leader reports an uncommitted reconfig as committed. A
-   * later leader may never have seen that reconfig. It would refuse this member if this member sent
-   * it the reconfig's version.
+   * member that has synchronised with a leader reports an uncommitted reconfig as committed.
+   * Suppose that this member believed the report, and sent that configuration's version to a later
+   * leader. If that leader had never seen the reconfig, it would refuse this member.
    */
   get proven(): Membership {
     return this.#committed
@@ -118,9 +118,10 @@ export class Members {
   }
 
   /**
-   * The configuration in force, plus any members of our own committed configuration that it lacks.
-   * The two differ if another member has reported a newer configuration. Each member is listed with
-   * its newest addresses.
+   * The configuration in force, extended by members that may have left it. If another member has
+   * reported a newer configuration, that one counts as in force. Members that only our own
+   * committed configuration lists are then added to it. Each member is listed with its newest
+   * addresses.
    */
   get known(): Membership {
     const { committed } = this
@@ -182,8 +183,8 @@ export class Members {
   }
 
   /**
-   * The voters of the committed configuration and of any proposed one, sorted by id. Votes from
-   * other members are not counted.
+   * The voters of the committed configuration and of any proposed one, sorted by id. A vote is
+   * ignored if its sender isn't in this list.
    */
   get voters(): readonly PeerId[] {
     return this.#voters
@@ -222,18 +223,20 @@ export class Members {
     return true
   }
 
-  /** Forgets the last proposed configuration, because no valid history contains its transaction. */
+  /**
+   * Forgets the last proposed configuration. Call this if the reconfig that proposed it is no
+   * longer in this member's history.
+   */
   forgetProposal(): void {
     this.#lastSeen = this.#committed
     this.#refresh()
   }
 
   /**
-   * Replaces the newest configuration that this member has seen with the newest one that the leader
-   * has seen. Call this after this member has taken over the leader's history. If the two
-   * configurations differ, this member's came from a transaction that has now been truncated.
-   * Returns whether the leader's configuration is older or newer than the replaced one, or
-   * 'nothing' if there was no change.
+   * Sets `lastSeen` to the newest configuration that the leader has seen. Call this after this
+   * member has taken over the leader's history. The previous `lastSeen` may have come from a
+   * transaction that has now been truncated. Returns whether the leader's configuration is older or
+   * newer than the previous one, or 'nothing' if there was no change.
    */
   seeLeaders(membership: Membership): 'nothing' | 'older' | 'newer' {
     if (!this.isReconfigEnabled || membership.version < this.#committed.version) return 'nothing'

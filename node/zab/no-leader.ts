@@ -51,9 +51,7 @@ const MISSING_LOG =
   'restore a backup, or accept the loss with `zk recover`'
 
 interface ElectionContext {
-  /**
-   * True if a quorum is following a leader that has this member's id, but is a different process.
-   */
+  /** True if another process has this member's id, and is leading a quorum. */
   readonly isLed: boolean
   /**
    * True in the first seconds of an election. Members that were started together with this one may
@@ -61,8 +59,8 @@ interface ElectionContext {
    */
   readonly isEarly: boolean
   /**
-   * The members that have reported on their disks again since this member last changed its
-   * `Verdict`, the decision on who may lead.
+   * The members that have sent a new disk report since this member last changed its decision on
+   * which members may lead (`Verdict`).
    */
   readonly confirming: ReadonlySet<PeerId>
 }
@@ -84,8 +82,8 @@ export function questionOf(
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
   // Report a conflict between histories only if one of the members involved blocks the election.
-  // Another member that has refused to join the ensemble doesn't block it. Its disk may also have
-  // been emptied since its last report.
+  // Another member doesn't block the election if it has reported that it refuses to join the
+  // ensemble (`staysOut`). Besides, that member's disk may have been emptied since the report.
   const holdsUp = (id: PeerId): boolean => id === core.me || !core.survey.reports.get(id)?.staysOut
   if ([...inConflict].some(holdsUp)) {
     const ids = [...inConflict].sort((a, b) => a - b).join(', ')
@@ -94,18 +92,17 @@ export function questionOf(
   }
   const fit = [...core.disks().keys()].filter(id => !unfit.has(id))
   const away = core.members.voters.filter(id => !isThere(statuses, id))
-  // Checks whether a member's data is available to the ensemble. That includes a member that
-  // already has a leader, although such a member isn't a candidate in this election. Its data is
-  // still in use, and we merely haven't been able to join its leader.
+  // Checks whether a member's data is available to the ensemble. A member that already has a leader
+  // isn't a candidate in this election, but its data counts as available too. That data is in use,
+  // and we merely haven't been able to join that member's leader.
   const stands = (id: PeerId): boolean =>
     ['agree', 'disagree', 'withoutVote', 'withLeader'].includes(statuses.get(id) ?? '')
   const isStillUnfit = (id: PeerId): boolean =>
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
     const what = `the newest data is that of ${named(fit)}, and no voter in this election has it`
-    // A voter's last disk report may be outdated. If the voter no longer answers, it may have
-    // received the newest data after that report. So tell the administrator to start such voters
-    // first.
+    // A voter that no longer answers may have received the newest data after it sent its last disk
+    // report. So tell the administrator to start such voters first.
     const silent = core.members.voters.filter(
       id => away.includes(id) || (unfit.has(id) && !isStillUnfit(id)),
     )

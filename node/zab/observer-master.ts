@@ -1,9 +1,11 @@
 /**
  * An observer master is a follower that serves observers in place of the leader (quorum.md
  * "Observer masters"). It synchronises the observers from its own history, sends them each
- * committed transaction, and forwards their requests to the leader. It reads the transactions from
- * `History`. That way, an observer doesn't miss a proposal that was still uncommitted when this
- * member began to serve observers (ZOOKEEPER-5088).
+ * committed transaction, and forwards their requests to the leader.
+ *
+ * The master takes the transactions from the member's `History`, which also holds the proposals
+ * from before the member began to serve observers. So an observer doesn't miss a proposal that was
+ * still uncommitted at that time (ZOOKEEPER-5088).
  */
 import { epochOf, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -44,10 +46,10 @@ export class ObserverMaster {
   readonly #syncs: Route[] = []
   readonly #revalidations: Route[] = []
   /**
-   * The packets that are held back from each observer that runs Apache ZooKeeper. Such an observer
-   * must get the answer to a sync before the commit of any later write (see `SyncRequests`). A
-   * zkcluster leader may commit later writes before it answers the sync, so those commits are kept
-   * in this map until the answer arrives.
+   * The packets that are held back from each observer that runs Apache ZooKeeper. If such an
+   * observer has sent a sync, it must get the answer before the commit of any later write (see
+   * `SyncRequests`). But a zkcluster leader may commit later writes before it answers the sync.
+   * Those commits wait in this map until the leader's answer arrives.
    */
   readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
@@ -120,9 +122,10 @@ export class ObserverMaster {
       this.#core.send([origin], received)
       return
     }
-    // A zkcluster leader's answer carries a zxid. The observer must get the commits up to that zxid
-    // before it gets the answer. An Apache leader's answer needs no zxid, because it already
-    // arrives at the right point among the commits.
+    // Send the observer the held commits that must precede the answer to its sync. A zkcluster
+    // leader's answer carries a zxid, and these are the commits up to that zxid. An Apache leader's
+    // answer carries none. It already arrives at the right point among the commits, so all commits
+    // that are held so far precede it.
     const isBefore = ({ zxid }: QuorumPacket): boolean =>
       received.zxid === NO_ZXID || zxid <= received.zxid
     for (const inform of held.informs.filter(isBefore)) this.#core.send([origin], inform)
@@ -270,9 +273,9 @@ export class ObserverMaster {
       }
       if (former !== undefined) this.#close(former, 'replaced by a newer link')
       handle.leaderInfoSent()
-      // The feature flags tell a zkcluster observer that this observer master runs zkcluster too.
-      // The observer can then assume that its master applied all transactions of earlier epochs
-      // before it began to serve.
+      // Send feature flags to a zkcluster observer, so that it knows that this observer master runs
+      // zkcluster too. The observer can then rely on a guarantee of zkcluster: the master has
+      // applied all transactions of earlier epochs before it began to serve.
       const features = handle.features === 0 ? 0 : options.features
       const data = encodeLeaderInfo(features)
       this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), data))

@@ -18,8 +18,8 @@ export class Observer {
   }
 
   /**
-   * Handles a packet from the leader. Before UPTODATE, `isServing` is false, and transactions are
-   * logged but delivered later.
+   * Handles a packet from the leader. `isServing` is false until UPTODATE has arrived. Until then,
+   * transactions are logged, but aren't applied to the tree yet.
    */
   onPacket(packet: QuorumPacket, _link: LinkId, isServing: boolean): void {
     if (packet.type === PacketType.inform) {

@@ -17,9 +17,9 @@ export interface ZabOptions {
    */
   readonly leaderTimeoutMs: number
   /**
-   * After this many commits, the leader works out which followers it doesn't need for a quorum. It
-   * then holds each proposal back from those followers, and sends it together with its commit
-   * (deferred-proposals.ts). With 0, no proposals are held back.
+   * The number of commits that the leader observes before it decides which followers it doesn't
+   * need for a quorum. Those followers then get each proposal late, together with its commit
+   * (deferred-proposals.ts). With 0, all followers get each proposal at once.
    */
   readonly deferAfterCommits: number
   /** A commit counts as late if it takes longer than this. */
@@ -52,7 +52,7 @@ export interface ZabOptions {
    */
   readonly connectRetryMs: readonly number[]
   readonly isReconfigEnabled: boolean
-  /** Committed transactions kept for DIFF (`zookeeper.commitLogCount`). */
+  /** How many committed transactions are kept in memory for DIFF (`zookeeper.commitLogCount`). */
   readonly historyCount: number
   /**
    * More than `historyCount` transactions are kept as long as their total size stays below this
@@ -128,15 +128,15 @@ export interface ZabOptions {
    */
   readonly emptyWaitMs: number
   /**
-   * How long an election waits for missing members if every member that has voted has just started.
-   * A missing member may hold a conflicting transaction history. The conflict must be noticed
-   * before the election ends, because it can't make a leader step down once that leader has a
-   * quorum.
+   * How long an election waits for missing members when all members that have voted are freshly
+   * started. A missing member may hold a conflicting transaction history. Such a conflict must be
+   * noticed before the election ends. Once a leader has a quorum, it no longer steps down because
+   * of a conflict.
    */
   readonly startWaitMs: number
   /**
-   * A random id that this process assigns to the ensemble if the ensemble has no id yet. With 0,
-   * the process assigns none.
+   * A random value that this process uses as the ensemble id if the ensemble has no id yet. If the
+   * value is 0, this process doesn't assign an id.
    */
   readonly freshId: bigint
 }

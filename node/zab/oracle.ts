@@ -36,8 +36,8 @@ export class Oracle {
   }
 
   /**
-   * Returns whether `token` belongs to the unanswered question, and if so, marks that question as
-   * answered.
+   * Checks whether `token` identifies the request that the oracle has yet to answer. If so, marks
+   * that request as answered.
    */
   takes(token: number): boolean {
     if (token !== this.#token) return false

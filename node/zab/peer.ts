@@ -68,13 +68,16 @@ export interface PeerDescription {
   readonly committedConfig: Membership
   readonly lastSeenConfig: Membership
   /**
-   * True if another member has reported new voters, but this member's own transaction history
-   * doesn't confirm that change yet (see the class `Members`).
+   * True if another member has reported a change of the voters, but this member's own transactions
+   * don't confirm that change yet (see the class `Members`).
    */
   readonly hasUnprovenVoters: boolean
   /** The id of the ensemble that the data belongs to, or 0 if none is known. */
   readonly ensembleId: bigint
-  /** True if the log has lost acknowledged transactions, and no leader has sent them again yet. */
+  /**
+   * True if the log has lost transactions that this member had acknowledged. It stays true until a
+   * leader has sent those transactions again.
+   */
   readonly hasHole: boolean
   /**
    * Set if this member is waiting for an administrator. It gives the reason, and what the
@@ -121,8 +124,8 @@ interface Appointment {
 }
 
 /**
- * The maximum number of members whose votes are kept while a role is ending. No real ensemble has
- * that many.
+ * The maximum number of members whose votes are kept for the next election (see `#waiting`). No
+ * real ensemble has that many members.
  */
 const WAITING_MAX = 1024
 
@@ -160,7 +163,8 @@ export class Peer {
 
   /**
    * `readTree` returns a summary of the tree, such as its last zxid and its number of znodes. The
-   * summary must include the changes that all earlier calls of `step` have caused.
+   * summary must be up to date: if an earlier call of `step` has caused a change to the tree, the
+   * summary must include it.
    */
   constructor(
     options: ZabOptions,
@@ -200,8 +204,9 @@ export class Peer {
   }
 
   /**
-   * Whether these voters are a quorum in the committed configuration, and also in a proposed one if
-   * there is any.
+   * Checks whether the voters for which `has` returns true form a quorum in the committed
+   * configuration. If a new configuration has been proposed, they must form a quorum in that one
+   * too.
    */
   isQuorum(has: (id: PeerId) => boolean): boolean {
     return isQuorumOfAll(this.#core.members.rules, has)
@@ -238,8 +243,9 @@ export class Peer {
   }
 
   /**
-   * Returns the disk reports that this member knows of, starting with its own. While this member is
-   * serving, the result leaves out the other members that serve under the same leader.
+   * Returns what the members have reported about the data on their disks, starting with this
+   * member's own report. While this member is serving, the result leaves out the other members that
+   * serve under the same leader.
    */
   disks(): Disks {
     const all = [...this.#core.disks()]
@@ -425,8 +431,9 @@ export class Peer {
     if (active instanceof Election) active.onReport(from, notification)
     else this.#reconsider(from, notification)
     if (!this.#core.members.isVoter(from)) {
-      // Answer only a member that is looking. Otherwise two members that don't consider each other
-      // voters would answer each other forever.
+      // The sender isn't a voter in our configuration. Answer it only if it is looking for a
+      // leader. Otherwise two members that each see the other as a non-voter would answer each
+      // other forever.
       if (notification.state === SenderState.looking) this.#answer(from)
       return
     }
@@ -435,9 +442,9 @@ export class Peer {
       return
     }
     const { round, stance, state } = notification
-    // Keep the votes of looking members for the next election. Also keep an announcement from an
-    // appointed leader, because it may arrive before the old leader has told this member about the
-    // appointment.
+    // If the sender is looking for a leader, keep its vote for the next election. Also keep a
+    // notification in which the sender announces that it was appointed as the new leader. That
+    // announcement may arrive before the old leader has told this member about the appointment.
     const isSuccessor =
       this.#isServing && state === SenderState.leading && round === APPOINTED_ROUND
     if (state === SenderState.looking || isSuccessor) this.#waiting.set(from, notification)
@@ -467,10 +474,11 @@ export class Peer {
   }
 
   /**
-   * Ends this member's role if another member's disk report, arriving after the election,
-   * invalidates the result. A leader without a quorum steps down if its history conflicts with
-   * another member's. A member that is already serving stops only if an administrator's recovery
-   * has replaced its history.
+   * Handles another member's report about its disk that arrives after the election. If the report
+   * invalidates the election's result, this member's role ends. There are two cases:
+   * - A leader that isn't serving yet steps down if its history conflicts with another member's.
+   * - A member that is serving stops only if an administrator has replaced its history with `zk
+   *   recover`.
    */
   #reconsider(from: PeerId, notification: Notification): void {
     const { disk } = notification
@@ -478,8 +486,9 @@ export class Peer {
     if (disk === undefined || !this.#core.members.isListed(from)) return
     if (this.#isServing) {
       if (!replaces(disk, this.#core.report())) return
-      // Keep this notification for the coming election. It names the voters that the recovery has
-      // chosen, so it is needed even if the sender isn't a voter in our configuration.
+      // Keep this notification for the coming election, even if the sender isn't a voter in our
+      // configuration. The election needs it, because it names the voters that were chosen with `zk
+      // recover`.
       this.#waiting.set(from, notification)
       this.#core.leave(`a recovery chose the history of member ${from}`)
     } else if (active instanceof Leader && this.#core.judge().inConflict.has(this.#core.me)) {
@@ -488,9 +497,12 @@ export class Peer {
   }
 
   /**
-   * Adopts a newer configuration from another member's notification. If reconfig is disabled, only
-   * a recovery can change who votes, so this method adopts the voters and observers of the recovery
-   * that the sender reports. Returns whether the set of members changed.
+   * Adopts a newer configuration from another member's notification. Returns whether the set of
+   * members changed.
+   *
+   * If reconfig is disabled, only `zk recover` can change who votes. In that case, this method
+   * looks for a recovery in the notification, and adopts the voters and observers that the recovery
+   * has chosen.
    */
   #adopt(from: PeerId, { config: text, disk }: Notification): boolean {
     if (!this.#core.members.isReconfigEnabled) {
@@ -525,9 +537,10 @@ export class Peer {
   }
 
   /**
-   * Carries out a recovery. The new epoch is written to disk before the new ensemble id, so that
-   * the recovery can be repeated after a crash at any step. The next `settle` effect waits until
-   * these writes have finished, and then reads the state back from disk.
+   * Carries out a recovery (`zk recover`). The new epoch is written to disk before the new ensemble
+   * id. With that order, the recovery can be repeated after a crash at any step. This method
+   * doesn't wait for the writes. The next `settle` effect does, and then reads the member's state
+   * back from disk.
    */
   #recover(order: RecoveryOrder & Situation): void {
     const { disk, history, members, survey } = this.#core

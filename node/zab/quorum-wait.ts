@@ -3,10 +3,10 @@ const FIRST_HALF_TICKS = 2
 /**
  * Decides how long an elected leader waits for a quorum to join it. The quorum may never come,
  * because voters can fail after voting, or change their vote (ZOOKEEPER-3109). When the wait is
- * over, the leader steps down if some voter is still looking for a leader. Otherwise all members
- * would be stuck until initLimit has passed. The wait doubles with each consecutive failure, so
- * that slow followers get enough time. If `fixedMs` (`leader.maxTimeToWaitForEpoch`) is set, the
- * wait is always that long.
+ * over, the leader steps down if some voter is still looking for a leader. Without this early
+ * limit, all members would be stuck until initLimit has passed. The wait doubles each time that it
+ * ends without a quorum, so that slow followers get enough time. If `fixedMs`
+ * (`leader.maxTimeToWaitForEpoch`) is set, the wait is always that long.
  */
 export class QuorumWait {
   readonly #firstHalfTicks: number

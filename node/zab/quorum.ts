@@ -12,7 +12,7 @@ export interface QuorumRule {
    * quorum.
    */
   readonly isHierarchical: boolean
-  /** Voters of each group whose total weight is not 0. */
+  /** The voters of each group. Groups with a total weight of 0 are left out. */
   readonly groups: readonly (readonly PeerId[])[]
 }
 
@@ -41,8 +41,9 @@ export function isQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolea
 }
 
 /**
- * If the rule has exactly two voters, returns a rule in which `id` alone is a quorum. Any other
- * rule is returned unchanged (`oraclePath`, quorum.md "Quorums").
+ * Returns a rule in which the voter `id` alone is a quorum, provided that `rule` has exactly two
+ * voters. Otherwise returns `rule` unchanged. This is for ensembles with an oracle (`oraclePath`,
+ * see quorum.md "Quorums").
  */
 export function withoutOther(rule: QuorumRule, id: PeerId): QuorumRule {
   const isPair = rule.voters.length === 2 && !rule.isHierarchical && rule.voters.includes(id)
@@ -50,8 +51,8 @@ export function withoutOther(rule: QuorumRule, id: PeerId): QuorumRule {
 }
 
 /**
- * Whether the members have a strict majority of the weight in a strict majority of the groups whose
- * weight is above 0.
+ * Checks whether the members for which `has` is true win more than half of the groups. They win a
+ * group if they have more than half of its weight. Groups with a total weight of 0 don't count.
  */
 function isHierarchicalQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolean {
   let won = 0

@@ -1,7 +1,7 @@
 /**
- * Collects what a leader sends between DIFF, TRUNC or SNAP and NEWLEADER. Memory and disk of the
- * member stay unchanged until everything has arrived, so an interrupted synchronisation leaves no
- * half-applied state (ZOOKEEPER-3642, 5094).
+ * Collects the packets of a synchronisation, from the leader's DIFF, TRUNC or SNAP up to its
+ * NEWLEADER. The member's memory and disk stay unchanged until all packets have arrived. So an
+ * interrupted synchronisation leaves no half-applied state (ZOOKEEPER-3642, 5094).
  */
 
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
@@ -12,8 +12,8 @@ import { type History, isSuccessor } from './history.ts'
 import type { Entry } from './inputs.ts'
 
 /**
- * How a synchronisation starts. `reset` is an empty DIFF from an empty leader, for a member that
- * discards its data.
+ * How a synchronisation starts. `reset` means that this member must discard its data and the
+ * leader's history is empty. The leader then sends a DIFF without any transactions.
  */
 export type SyncKind = 'diff' | 'trunc' | 'snap' | 'reset'
 
@@ -32,7 +32,10 @@ export class SyncBuffer {
     this.#committed = start
   }
 
-  /** All transactions up to this zxid are committed as soon as the leader is established. */
+  /**
+   * The last zxid that the leader has sent as committed. The transactions up to it really count as
+   * committed only once a quorum has accepted the leader.
+   */
   get committed(): Zxid {
     return this.#committed
   }
@@ -105,8 +108,8 @@ export class SyncBuffer {
   }
 
   /**
-   * Returns how many of the first received entries are already in `history`, directly after
-   * `start`.
+   * Counts the received entries that `history` already has. The comparison begins after `start`,
+   * and stops at the first difference.
    */
   #commonWith(history: History): number {
     if (!history.has(this.start)) return 0

@@ -14,10 +14,12 @@ export type SyncPlan =
   | { readonly kind: 'snap' }
 
 /**
- * Decides how to synchronise a learner whose last logged zxid is `peer`. `max` is the leader's last
- * committed zxid, which is either in `history` or equal to `history.base`. The plan never leaves a
- * gap in the learner's log. `history` has no gaps, and a learner that needs transactions from
- * before `history` gets a snapshot (ZOOKEEPER-2846, 4352, 3526, 4925).
+ * Decides how to synchronise a learner whose last logged zxid is `peer`. `history` holds the
+ * leader's recent transactions. `max` is the leader's last committed zxid, which is either in
+ * `history` or equal to `history.base`.
+ *
+ * The plan never leaves a gap in the learner's log, for two reasons. `history` itself has no gaps,
+ * and a learner that needs older transactions gets a snapshot (ZOOKEEPER-2846, 4352, 3526, 4925).
  */
 export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   if (peer === max) return { kind: 'diff', zxid: peer, from: history.indexAfter(peer) }
@@ -32,9 +34,9 @@ export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
   const from = history.indexAfter(peer)
   if (history.has(peer)) return { kind: 'diff', zxid: max, from }
   if (isNewEpoch) return { kind: 'diff', zxid: max, from }
-  // The learner has a transaction that the leader lacks. Truncate the learner's log, but only
-  // within that transaction's epoch, because Apache learners fail to truncate across an epoch
-  // boundary.
+  // The learner's last transaction is one that the leader lacks. Truncate the learner's log if that
+  // can be done within the same epoch. Otherwise send a snapshot, because Apache learners fail to
+  // truncate across an epoch boundary.
   const next = history.zxidAt(from)
   if (epochOf(next) !== epochOf(peer)) return { kind: 'snap' }
   return { kind: 'trunc', zxid: from === 0 ? history.base : history.zxidAt(from - 1), from }

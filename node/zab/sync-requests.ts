@@ -47,8 +47,8 @@ export class SyncRequests {
   #confirmed = 0
 
   /**
-   * `noted` is applied to each ping. It adds the leader's status, such as its timeout and whether
-   * it is stuck.
+   * Each ping is passed through the function `noted` before it is sent. That function adds the
+   * leader's timeout, and whether the leader has stopped making progress.
    */
   constructor(
     core: Core,
@@ -101,8 +101,8 @@ export class SyncRequests {
 
   /**
    * Answers all syncs that are ready, oldest first. Apache's SYNC packet always has the zxid 0, but
-   * ours has the zxid of the last proposal before the sync. An observer master uses that zxid to
-   * send the transaction to its observer before it forwards the answer.
+   * ours has the zxid of the last proposal before the sync. An observer master needs that zxid. It
+   * must send the transactions up to that zxid to its observer before it forwards the answer.
    */
   answer(): void {
     const { delivered } = this.#core.history

@@ -12,8 +12,8 @@ export interface Vote {
 /** The outcome of an election. */
 export interface Decision extends Vote {
   /**
-   * True if the leader already has a quorum without this member. False if this member's vote is
-   * part of the quorum.
+   * True if the leader already has a quorum without this member. False if this member's vote was
+   * counted towards the quorum that elected the leader.
    */
   readonly isEstablished: boolean
   /** The id of the leader's ensemble, or 0 if it is unknown. */

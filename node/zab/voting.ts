@@ -78,8 +78,8 @@ export class Voting {
   }
 
   /**
-   * Puts the leader's new epoch into the vote that this member sends to others. It replaces the
-   * epoch that the leader had during the election.
+   * Updates the vote that this member sends to others, so that it names the leader's new epoch.
+   * Until now, the vote named the epoch that the leader had during the election.
    */
   establish(epoch: number): void {
     this.#vote = { ...this.#vote, peerEpoch: BigInt(epoch) }
@@ -101,9 +101,9 @@ export class Voting {
   }
 
   /**
-   * Records that a voter has already accepted `epoch`, so this leader can't continue with its own
-   * epoch. The next time that this member leads, it chooses an epoch above `epoch`. It does so even
-   * if that voter reconnects too late to report the epoch again.
+   * Records that a voter has already accepted `epoch`, which forces this leader to give up its
+   * current epoch. The next time that this member leads, it chooses an epoch above `epoch`. That
+   * works even if the voter reconnects too late to report `epoch` again.
    */
   skipEpoch(epoch: number): void {
     this.#epochFloor = epoch

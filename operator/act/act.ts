@@ -158,9 +158,9 @@ function remove(
 
 /**
  * Restarts a pod. `growing` lists the PVCs whose file systems need this restart in order to grow.
- * They are annotated first, so that the operator doesn't restart the pod again if the restart
- * doesn't help. The annotation holds the pod's uid, and counts only after that pod is gone. So if
- * the operator crashes between the annotation and the restart, it still restarts the pod later.
+ * They are annotated with the pod's uid first, so that the operator doesn't restart the pod again
+ * if the restart doesn't help. The operator heeds the annotation only after the pod with that uid
+ * is gone. So if the operator crashes just before the restart, it still restarts the pod later.
  */
 async function restart(
   { kube }: ActPorts,
@@ -182,9 +182,9 @@ async function restart(
  * Evicts a pod. Evictions and node drains respect the same PodDisruptionBudget, so a restart and a
  * drain never stop two voters at once.
  *
- * The pod is deleted instead if the operator isn't allowed to evict pods, or if a second
- * PodDisruptionBudget selects the pod. The quorum is then protected only by the planner's earlier
- * check that the ensemble has a stable leader and synchronised voters.
+ * If the operator isn't allowed to evict pods, or if a second PodDisruptionBudget selects the pod,
+ * the pod is deleted instead. A deletion ignores the budget. The only safeguard is then the
+ * operator's earlier check that the ensemble has a stable leader and synchronised voters.
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {

@@ -40,12 +40,12 @@ export async function applyAll(
  * an environment variable could end up with both `value` and `valueFrom`, which the API server
  * rejects.
  *
- * Kubernetes records a replace and an apply as different owners of the fields. So after the
- * template has been replaced once, every later change must replace it too.
+ * Kubernetes tracks who owns each field, and treats the operator's replace and its apply as two
+ * different owners. So once the template has been replaced, every later change must replace it too.
  *
- * The call fails if the StatefulSet has changed since the operator read it, that is, if its
- * generation is no longer `generation`. This check protects a `kubectl rollout restart` that a user
- * has just run from being overwritten.
+ * `generation` is the StatefulSet's generation when the operator read it. The call fails if the
+ * StatefulSet has changed since then. Otherwise it could overwrite a `kubectl rollout restart` that
+ * a user has just run.
  */
 async function prepareSet(
   kube: KubeApi,

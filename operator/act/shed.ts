@@ -8,8 +8,8 @@ import { type ActPorts, credentialsOf } from './act.ts'
 
 /**
  * Tells members to close client connections. If a member refuses, this function only records a
- * Kubernetes event. It need not stop further attempts, because the planner gives up by itself when
- * closing connections has no effect.
+ * Kubernetes event. That can't lead to endless retries, because the operator stops asking once it
+ * sees that its requests have no effect.
  */
 export async function shedClients(
   { kube, ensemble }: ActPorts,

@@ -37,8 +37,8 @@ const QUANTITY_OF_KUBERNETES = {
 
 /**
  * The schema for a map from resource names to quantities. It gives `memory` a type, because CEL
- * rules can only read typed fields. For resources that aren't listed here, the operator checks the
- * quantities itself.
+ * rules can only read typed fields. The API server checks only the three resources below. The
+ * operator checks the quantities of any others.
  */
 const WITH_MEMORY_FIELD: JsonObject = {
   type: 'object',
@@ -91,8 +91,8 @@ export function renderCrd(resource: Resource): JsonObject {
 
 /**
  * The status that an object has until the operator writes one. Helm 4 and Flux would treat the
- * object as ready if its status had no `observedGeneration`. Validation rules don't see this
- * default status while the object is being created.
+ * object as ready if its status had no `observedGeneration`. When the API server validates a new
+ * object, the CRD's validation rules don't see this default.
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
 

@@ -1,4 +1,4 @@
-/** Parts of the schema that several places share. */
+/** Field definitions that are used more than once in the schemas of the custom resources. */
 
 import { AUTOSCALING } from './autoscaling-fields.ts'
 import { MEMBER_RESOURCES } from './resource-fields.ts'

@@ -11,7 +11,7 @@ export const POOLS_MAX = 11
 
 /**
  * The highest member id. A member's id is the first byte of its session ids. That byte can't be
- * 255, because an ephemeral owner that starts with 255 marks a TTL znode.
+ * 255, because a znode whose `ephemeralOwner` starts with 255 counts as a TTL znode.
  */
 export const ID_MAX = 254
 

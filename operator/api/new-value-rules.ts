@@ -2,11 +2,11 @@
 import type { NewValueRule, Schema, ValidationRule } from './schema.ts'
 
 /**
- * Turns each NewValueRule into two CEL rules, one for new objects and one for updates. Both are
- * attached to the root of the resource, for two reasons. First, a new object is recognised by its
- * missing status, which only a rule at the root can see. Second, the API server skips a rule that
- * uses `oldSelf` if there is no old value. A rule on the field itself would therefore miss the
- * update that first adds the field.
+ * Turns each NewValueRule into two CEL rules, one for new objects and one for updates. Both CEL
+ * rules are attached to the root of the resource rather than to the field, for two reasons:
+ * - An object counts as new if it has no status, and only a rule at the root can see the status.
+ * - The API server skips a rule that uses `oldSelf` if there is no old value. So a rule on the
+ *   field wouldn't check the update that first adds the field.
  */
 export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
   return [...withPaths(spec, ['spec'])].flatMap(([rule, names]) => {
@@ -14,7 +14,7 @@ export function newValueRulesOf(spec: Schema): readonly ValidationRule[] {
     const about = { message: rule.message, fieldPath: `.${names.join('.')}` }
     return [
       { rule: `has(self.status) || ${now}`, ...about },
-      // An update is also accepted if the old value was already invalid.
+      // This rule is for updates. It accepts an invalid value if the old value was invalid too.
       { rule: `!has(self.status) || ${now} || !(${before})`, ...about },
     ]
   })

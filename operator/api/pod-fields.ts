@@ -95,10 +95,10 @@ function onceEach(key: string, what: string): NewValueRule {
 }
 
 /**
- * Wraps validation rules for a list so that they pass if any entry lacks the field `key`. An entry
- * without that field is invalid, and another rule rejects new ones, but an existing object may
- * still have one. The original rules would fail to evaluate on that object, and the operator could
- * then not write the object's status.
+ * Wraps the validation rules for a list, so that they are skipped if any entry lacks the field
+ * `key`. Such an entry is invalid, and another rule keeps users from adding one. But an object that
+ * is already stored may have one. Without the wrapper, evaluating the rules on that object would
+ * fail, and the operator couldn't write the object's status.
  */
 function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonly NewValueRule[] {
   return newValueRules.map(({ holds, message }) => ({

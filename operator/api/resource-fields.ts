@@ -36,8 +36,8 @@ export const RESOURCES: ForeignSchema = {
 
 /**
  * Returns the schema for a map of resources whose `memory` must be at least `leastMi` MiB. A value
- * of 0 is allowed too, because Kubernetes treats it as no limit. This schema's rule ignores invalid
- * quantities, because another rule rejects them.
+ * of 0 is allowed too, because Kubernetes treats it as no limit. A value that isn't a valid
+ * quantity passes this check, because a separate validation rule rejects it.
  */
 function memoryFrom(leastMi: number, description: string): Field {
   const holds = (of: string): string => {

@@ -18,8 +18,9 @@ export interface ValidationRule {
  * the rule applies only to new objects and to updates that introduce an invalid value. An object
  * counts as new if it has no status yet.
  *
- * The API server's validation ratcheting also tolerates unchanged values, but it isn't enough. When
- * one entry of a map or object changes, ratcheting validates all the other entries again.
+ * The API server has a similar feature, "validation ratcheting", which tolerates invalid values
+ * that an update leaves unchanged. That feature isn't enough. If one entry of a map or object
+ * changes, the API server validates all the other entries again.
  */
 export interface NewValueRule {
   /**
@@ -126,8 +127,9 @@ export interface ListSchema extends Common {
 interface QuantitiesSchema extends Common {
   readonly kind: 'quantities'
   /**
-   * If true, CEL rules can read the map's `memory` entry. Don't set this for a map inside a list,
-   * because the API server rejects such rules there as too expensive.
+   * If true, CEL rules can read the map's `memory` entry. Don't set this option if the map is
+   * inside a list. The API server would consider the rules too expensive to evaluate, and reject
+   * them.
    */
   readonly hasMemoryField?: boolean
 }
@@ -139,9 +141,9 @@ export interface ForeignSchema extends Common {
   readonly type: string
   readonly default?: ForeignValue
   /**
-   * The fields of the Kubernetes type that the CRD declares and validates. A field is declared for
-   * one of two reasons: a CEL rule uses it, or Kubernetes would later reject an invalid value
-   * without naming the field.
+   * The fields of the Kubernetes type that the CRD declares and validates. A field is listed here
+   * if a CEL rule uses it. A field is also listed if Kubernetes would otherwise reject an invalid
+   * value only later, with an error that doesn't name the field.
    */
   readonly fields?: Readonly<Record<string, Field>>
   /** If true, `fields` is complete, and no other fields are allowed. */

@@ -70,9 +70,9 @@ export const TLS: Field = {
             'issues. Remove them, or remove secretName',
         },
         {
-          // `secretName` normally can't be added or removed. The exception is the name of the
-          // Secret that the operator manages. Users need this exception to prepare a rollback to a
-          // version before 0.4.0.
+          // `secretName` normally can't be added or removed. That is allowed only if it names the
+          // Secret that the operator manages, which ends in `-managed-tls`. Users need this
+          // exception to prepare a rollback to a version before 0.4.0.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
             "(has(self.secretName) && self.secretName.endsWith('-managed-tls')) || " +

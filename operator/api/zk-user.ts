@@ -42,7 +42,8 @@ export const ZK_USER: Resource = {
       paths: {
         kind: 'list',
         listType: 'atomic',
-        // This limit ensures that all users of a cluster fit into one Secret.
+        // The number of paths is limited so that the logins of all users of a cluster, including
+        // their paths, fit into one Secret.
         maxItems: 4,
         items: { ...PATH, maxLength: 100, description: 'The path of a subtree.' },
         description:

@@ -72,9 +72,9 @@ export function allowedSubtrees(
 }
 
 /**
- * Decides which ZkUsers or ZkNodes are refused. Objects that have already been granted their user
- * name or path (`holds`) are checked first. So they keep that name or path, even if an older object
- * later qualifies for the same one.
+ * Decides which ZkUsers or ZkNodes are refused. `holds` says whether an object has already been
+ * granted its user name or path. Such objects are checked first. So they keep their name or path,
+ * even if an older object later asks for the same one.
  */
 function refusalsOf<T extends Application>(
   objects: readonly T[],
@@ -128,8 +128,9 @@ function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
 /**
  * Returns why the data of a deleted ZkNode must be kept, or undefined if it may be deleted. The
  * data is kept if another ZkNode was refused because it asks for an overlapping subtree. That other
- * ZkNode may be the real owner of the data. Only a ZkNode's status records that it owns a subtree,
- * and the status is lost when ZkNodes are restored from a backup.
+ * ZkNode may be the real owner of the data. Ownership is recorded only in a ZkNode's status, which
+ * is lost when ZkNodes are restored from a backup. So after a restore, the wrong ZkNode may have
+ * become the owner.
  */
 export function reasonToKeepData(
   node: ZkNode,

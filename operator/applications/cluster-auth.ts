@@ -33,9 +33,9 @@ export interface AuthState {
 }
 
 /**
- * Checks whether the operator may write the Secret with the logins. It may not if someone else
- * manages the Secret. It also may not if an earlier ZkCluster still owns the Secret, which is then
- * deleted together with that ZkCluster.
+ * Checks whether the operator may write the Secret with the logins. The answer is no if someone
+ * else manages the Secret. It is also no if an earlier ZkCluster still owns the Secret, because
+ * Kubernetes will delete the Secret along with that owner.
  */
 export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boolean {
   if (secret === undefined) return true
@@ -68,17 +68,18 @@ export async function reconcileAuth(
     })
     written = await applyChanged(ports.kube, cluster, wanted, written)
   }
-  // Until a migration is finished, don't restrict the ACL of the root znode, so that the ACL is
-  // unchanged after a rollback.
+  // During a migration from another ensemble, don't restrict the ACL of the root znode. If the
+  // migration is rolled back, the ACL should be the same as before.
   const isMoving = (cluster.status.migration?.stage ?? 'Finish') !== 'Finish'
   const wasClosed = mark(Annotation.rootClosed) === 'true'
   const closes = auth?.closeRoot === true && !isMoving && (wasClosed || !auth.keepExistingAcls)
-  // Before restricting the ACL of the root znode, note in the Secret that the ACL may be
-  // restricted. If the operator crashes right after setting the ACL, the note still tells it that
-  // there may be a restriction to lift later.
+  // Record in the Secret that the root znode's ACL may be restricted, before actually restricting
+  // it. The operator could crash right after setting the ACL. It would then still know from the
+  // Secret that it may have to lift a restriction later.
   const mayBeClosed = closes || wasClosed
   await write(mark(Annotation.authApplied), mark(Annotation.authProblem), mayBeClosed)
-  // Pods that are older than the ZkCluster belong to an earlier one with the same name.
+  // Ignore pods that are older than the ZkCluster. They belong to an earlier ZkCluster with the
+  // same name.
   const own = members.filter(({ createdMs }) => createdMs >= cluster.meta.createdMs)
   if (secret === undefined && own.some(each => each.auth !== undefined)) {
     const { meta } = cluster

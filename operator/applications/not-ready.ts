@@ -18,8 +18,9 @@ export class NotReadyError extends Error {
 }
 
 /**
- * Converts an expected error into the object's condition, and rethrows any other error. That way, a
- * namespace that is terminating or over its quota doesn't hold up the objects of other namespaces.
+ * Converts an expected error into the Ready condition of one ZkUser or ZkNode, and rethrows any
+ * other error. An expected error then affects only that object. For example, a namespace that is
+ * terminating or over its quota doesn't hold up the objects in other namespaces.
  */
 export function findingOf(error: unknown): Finding {
   if (error instanceof NotReadyError) return error.finding

@@ -12,7 +12,10 @@ import type { Usage } from '../ports/tree-api.ts'
 import { type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import { findTenant } from './admission.ts'
 
-/** For each path, the quota's usage or the reason why it couldn't be set. */
+/**
+ * Maps the path of each tenant's quota to the quota's usage, or to the error that kept the quota
+ * from being set.
+ */
 export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
 
 /**
@@ -28,8 +31,9 @@ export async function applyTenantQuotas(
   const subtrees = [...new Set([...named.filter(name => name !== '*'), ...namespaces])]
     .flatMap(namespace => findTenant(cluster, namespace) ?? [])
     .flatMap(({ paths, quota }) => paths.map(path => ({ path, quota })))
-    // If the subtrees of several tenants are nested, only the outermost one gets its quota. To
-    // achieve that, sort subtrees with a quota first, and shorter paths before longer ones.
+    // If the subtrees of several tenants are nested, only the outermost quota is set. The loop
+    // below skips every subtree that lies inside a quota that it has already handled. So put the
+    // subtrees with a quota first, and shorter paths before longer ones.
     .sort((a, b) => Number(!a.quota) - Number(!b.quota) || a.path.length - b.path.length)
   const quotas = new Map<string, Usage | TreeError | undefined>()
   for (const { path, quota } of subtrees) {

@@ -134,9 +134,9 @@ async function report<Status extends Application['status']>(
 }
 
 /**
- * Handles the ZkUsers and ZkNodes whose cluster doesn't exist. A ZkNode remains the owner of its
- * znode path. The reason is that a new ZkCluster with the same name may reuse the old disks, which
- * still hold that znode.
+ * Handles the ZkUsers and ZkNodes whose cluster doesn't exist. A ZkNode keeps its status, and so
+ * remains the owner of its znode path. That matters because a new ZkCluster with the same name may
+ * reuse the old disks, which still hold the znode.
  */
 async function abandon(
   ports: ApplicationPorts,

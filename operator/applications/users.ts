@@ -91,9 +91,9 @@ export function userStatus(
 }
 
 /**
- * Reports whether the members have a user's password. `isKnown` is true if all members had the
- * password at an earlier check. In that case, a member that is now unreachable is assumed to still
- * have the password.
+ * Reports whether the members have loaded a user's password. `isKnown` is true if an earlier check
+ * found that all members had loaded it. In that case, a member that is now unreachable is assumed
+ * to still have the password.
  */
 function delivery(
   members: readonly MemberPod[],

@@ -43,7 +43,10 @@ export class Lease {
    */
   #seen: { readonly renewal: string; readonly sinceMs: number } | undefined
   #isStopped = false
-  /** The holder that we last logged, so that each holder is logged only once. */
+  /**
+   * The name of the lease holder that we last logged. It keeps us from logging the same holder
+   * again.
+   */
   #awaited = ''
 
   constructor(options: LeaseOptions) {
@@ -88,8 +91,9 @@ export class Lease {
   }
 
   /**
-   * Sets the timer after which we give up the lease. It counts from the start of the API call, so
-   * that we stop acting before other operators may consider the lease expired.
+   * Sets the timer after which we give up the lease. The timer counts from `askedMs`, the time at
+   * which we began to acquire or renew the lease. That way, we stop acting before other operators
+   * may consider the lease expired.
    */
   #holdFrom(askedMs: number): void {
     const { clock, timers, durationMs, renewMs, onLost } = this.#options

@@ -36,9 +36,9 @@ export interface Controller extends StatusWriter {
   readonly settings: OperatorSettings
   readonly log: Log
   /**
-   * For each cluster, the time when `refresh` last applied all its objects. The first call of
-   * `refresh` for a cluster only records the time. So after the operator starts, the first real
-   * refresh comes REFRESH_MS later.
+   * For each cluster, the time at which `refresh` last applied all of the cluster's objects again.
+   * The first call of `refresh` for a cluster applies nothing, and only records the time. So the
+   * first real refresh comes REFRESH_MS after the operator has started.
    */
   readonly refreshed: Map<string, number>
   /** Called when a cluster no longer exists and no worker handles it. */
@@ -94,8 +94,8 @@ export async function reconcile(
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
   const observed = await observeSameNamed(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
-  // Don't apply all objects again (`refresh`) if a step was refused, because that would be refused
-  // too.
+  // Skip the periodic `refresh` if Kubernetes has refused a step. The refresh applies all objects
+  // again, so it would be refused too.
   const isIdle = !isChange(decided.step) && failure === undefined
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) failure = await refresh(controller, observed, decided)
@@ -227,10 +227,11 @@ function isAtRest({ step }: Plan): boolean {
 }
 
 /**
- * The operator restarts a member only if its observation of the cluster is at most this old. An
- * older one could miss that a node drain has evicted another voter. The restart itself wouldn't
- * notice that, because it checks only the uid of the pod that it restarts. The limit can't be
- * lower, because an observation may wait up to nine seconds for unreachable members.
+ * The operator restarts a member only if it has observed the cluster within this time. With an
+ * older observation, it might not know that a node drain has just evicted another voter. The
+ * request that restarts the member is no safeguard, because it checks only the uid of that member's
+ * pod. The limit can't be lower, because observing the cluster can take nine seconds if members are
+ * unreachable.
  */
 const OBSERVATION_SECONDS_MAX = 10
 const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead', 'recover']
@@ -292,7 +293,8 @@ async function refresh(
   controller.refreshed.set(key, before ?? nowMs)
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
   const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
-  // Don't refresh while objects are missing or outdated, because the planner's rules apply those.
+  // Skip the refresh while any object is missing or outdated. Applying such an object is left to
+  // the planner's rules.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
     return undefined
   try {

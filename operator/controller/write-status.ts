@@ -67,8 +67,8 @@ export async function writeStatuses(
   for (const { pool } of decided.desired.pools) {
     await writePoolStatus(kube, pool.resource, poolStatus(observed, decided, pool), hasChanged)
   }
-  // Write the cluster's status last, so that it doesn't report success if the API server refuses to
-  // write a pool's status.
+  // Write the cluster's status after the statuses of its pools. If the API server refuses a pool's
+  // status, the cluster's status then doesn't wrongly report success.
   if (hasChanged(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
     const events = [

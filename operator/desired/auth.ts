@@ -55,10 +55,10 @@ export function authConfig(spec: ZkClusterSpec, facts: Security): Config {
 }
 
 /**
- * Returns the zoo.cfg keys for password logins. The archiver needs these keys too. They turn off
- * FIPS mode, which has the side effect that members check the host names in each other's
- * certificates. The certificates may lack those names, so if `keepsTls` is true, the check is
- * turned off explicitly.
+ * Returns the zoo.cfg keys for password logins, which both the members and the archiver need. These
+ * keys turn off FIPS mode. Without FIPS mode, members check the host names in each other's
+ * certificates by default, but the certificates may lack those names. So if `keepsTls` is true, the
+ * host name check is turned off explicitly.
  */
 export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
   return {

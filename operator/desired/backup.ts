@@ -261,8 +261,9 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
   const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
-  // If clients must use TLS, the super user may still use the plaintext port. But only the headless
-  // Service then exposes that port, so connect through that Service.
+  // The archiver connects to the plaintext client port. If clients must use TLS, that port stays
+  // open for the super user, but only the headless Service exposes it. So use the headless Service
+  // in that case.
   const service = clientPorts(spec).includes('client') ? names.client : names.headless
   const container = {
     name: 'archiver',
@@ -296,9 +297,9 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     },
   }
   const selector = backupSelector(meta.name, 'archiver')
-  // With TLS, the leader checks the archiver's certificate against the archiver's DNS name. That
-  // name comes from the headless Service, which selects pods by the cluster's label. So the
-  // archiver's pod needs that label too.
+  // With TLS, the leader checks the archiver's certificate against the archiver's DNS name. A pod
+  // gets such a name only if the headless Service selects it. That Service selects pods by the
+  // cluster's label, so the archiver's pod needs this label too.
   const [named, asMember]: readonly [Part, Labels] =
     tls === undefined
       ? [{}, {}]
@@ -331,7 +332,10 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   ]
 }
 
-/** Whether the restore asks for a specific point in time or copy, rather than the newest data. */
+/**
+ * Whether the restore asks for a specific point in time, timeline or snapshot, rather than the
+ * newest data.
+ */
 export function isFixed({ at, before, timeline, snapshot }: Restore): boolean {
   return [at, before, timeline, snapshot].some(each => each !== undefined)
 }
@@ -350,8 +354,9 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   if (restore === undefined || source === undefined) return undefined
   const { location, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
-  // If a cluster restores the newest data from its own backup destination, allow the archive to be
-  // empty. The archive is always empty when the cluster is created for the first time.
+  // Allow an empty archive if the cluster restores the newest data from its own backup destination.
+  // Otherwise such a cluster could never be created for the first time, because it has no backups
+  // yet.
   const mayBeEmpty = !isFixed(restore) && restore.source === undefined
   const args = [
     'restore',

@@ -49,9 +49,9 @@ export function isSameFrame(a: string, b: string): boolean {
 }
 
 /**
- * The keys that the operator sets. An entry that ends with a dot is a prefix. `client.` is listed
- * separately: the operator sets some `client.` keys for TLS, but users may also put `client.` keys
- * into `spec.config`.
+ * The zoo.cfg keys that the operator sets. An entry that ends with a dot is a prefix. The operator
+ * sets some `client.` keys for TLS. That prefix is missing from REFUSED_CONFIG_KEYS, because users
+ * may set `client.` keys in `spec.config` too.
  */
 const OF_OPERATOR: readonly string[] = [...REFUSED_CONFIG_KEYS, 'client.']
 

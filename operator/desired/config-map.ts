@@ -18,8 +18,8 @@ import { hotSettings, zooCfg } from './zoo-cfg.ts'
  * Returns the ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so
  * running members never see a partial change. The current ConfigMap is kept in two cases:
  * - The new zoo.cfg differs only in lines that members ignore.
- * - Members would reject the new zoo.cfg, and none of the keys that the operator itself sets has
- *   changed. With the new file, the first member to restart wouldn't come back.
+ * - Members would refuse to start with the new zoo.cfg, so the first member to restart wouldn't
+ *   come back. This case applies only if the keys that the operator itself sets are unchanged.
  */
 export function configMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input

@@ -1,6 +1,6 @@
 /**
- * Builds what the members need to serve the dashboard: the zoo.cfg keys, the volume for the Secret
- * with the password, and the Service.
+ * Builds what the members need to serve the dashboard: the zoo.cfg keys, a volume that mounts the
+ * dashboard's password, and a Service.
  */
 import { defined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'

@@ -50,7 +50,10 @@ export interface Desired {
   /** Optional objects that the spec doesn't ask for. They may still exist from an earlier spec. */
   readonly unwanted: readonly Omit<ObjectKey, 'namespace'>[]
   readonly voterSet: (replicas: number, sizes?: ReadonlyMap<string, string>) => Manifest
-  /** Builds the Service of a single member. Undefined if the spec asks for none. */
+  /**
+   * Builds the Service of a single member. Undefined if the spec doesn't ask for a Service per
+   * member.
+   */
   readonly memberService: ServiceOf | undefined
   readonly pools: readonly DesiredPool[]
   readonly configName: string

@@ -43,9 +43,9 @@ export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
     // Use a number instead of a percentage, because Kubernetes rounds percentages up, whereas the
-    // operator rounds down for its own restarts. Raise the number by the observers that can't start
-    // for lack of nodes or quota. Otherwise those observers would use up the budget, and block
-    // every drain and rollout.
+    // operator rounds down for its own restarts. Add one for each observer that can't start for
+    // lack of nodes or quota. Otherwise those observers would use up the budget, and block every
+    // drain and rollout.
     maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
     // Unhealthy observers may always be evicted, because they hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',

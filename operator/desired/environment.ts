@@ -1,4 +1,7 @@
-/** The environment of a member: variables for node/io/process/pod.ts, and those of the spec. */
+/**
+ * Builds the environment variables of a member's container: those that node/io/process/pod.ts
+ * reads, and those that the user has set in the spec.
+ */
 import { ADOPT_VARIABLE } from '../../node/config/adopted-disk.ts'
 import { OWN_VARIABLES } from '../api/limits.ts'
 import type { Part } from '../api/manifest.ts'
@@ -35,8 +38,8 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const given = spec.pod.env ?? []
   const merged = given.filter(needsMerging)
   // `envFrom` may set Java flags that the operator can't see. Those flags must still apply, but
-  // must not override the operator's flags. So the operator puts its flags into LAST_FLAGS, the
-  // variable that members read last.
+  // must not override the operator's flags. So with `envFrom`, the operator puts its flags into
+  // LAST_FLAGS, the variable that members read last.
   const hasUnseen = spec.pod.envFrom !== undefined && !given.some(({ name }) => name === LAST_FLAGS)
   const variable = hasUnseen ? LAST_FLAGS : FLAGS[0]
   const hasServerFlags = merged.some(({ name }) => name === variable)
@@ -66,8 +69,9 @@ function ownFlags(cluster: string): Part {
 /**
  * Checks whether the operator must merge its own Java flags into a variable that the user has set.
  * SERVER_JVMFLAGS always needs merging, because the operator sets that variable too. JVMFLAGS needs
- * it only if the value might set a different super user digest. A literal value without a digest is
- * left alone, because a needless merge would change the pod template and restart the members.
+ * merging only if it might override the operator's `superDigest` flag. So JVMFLAGS is left alone if
+ * its value is plain text without that flag. A needless merge would change the pod template and
+ * restart the members.
  */
 function needsMerging({ name, value }: Part): boolean {
   if (name === FLAGS[0]) return true

@@ -46,13 +46,13 @@ export const Annotation = {
   /** On a PVC: the size that the operator last requested, and the time of that request. */
   askedFor: 'zkcluster.dev/asked-for',
   /**
-   * On a PVC: shows that the operator restarted the PVC's pod so that the file system could grow.
-   * The value contains the requested size and the uid of that pod.
+   * On a PVC: records that the operator has restarted the pod that uses it, to let the file system
+   * grow. The value contains the requested size and the uid of that pod.
    */
   restartedFor: 'zkcluster.dev/restarted-for',
   /**
-   * Marks a PVC that is to be replaced by one of another StorageClass. The value lists the target
-   * classes. The replacement continues as long as the spec names one of those classes.
+   * Marks a PVC that is to be replaced by a PVC with another StorageClass. The value lists the new
+   * classes. The operator continues the replacement as long as the spec names one of those classes.
    */
   movesTo: 'zkcluster.dev/moves-to',
   /** On a PVC: the keys of the annotations that were copied to it from `storage.annotations`. */
@@ -65,8 +65,8 @@ export const Annotation = {
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
   /**
-   * On the kinds in `COUNTED_KINDS`: the value that `metadata.generation` had after the operator
-   * last applied the object.
+   * On objects whose kind is in `COUNTED_KINDS`: the value of `metadata.generation` right after the
+   * operator last applied the object.
    */
   generation: 'zkcluster.dev/generation',
   /**
@@ -74,7 +74,10 @@ export const Annotation = {
    * another attempt to create missing pods. On a pod, it makes the kubelet update mounted Secrets.
    */
   touchedAt: 'zkcluster.dev/nudged-at',
-  /** On a pod: when a restart of the whole cluster was last requested. */
+  /**
+   * On a pod: the time of the latest request to restart the whole cluster, as of the pod's
+   * creation.
+   */
   restartAsked: 'zkcluster.dev/restarted-at',
   /** On a pod: uid of the Secret from which its member got the operator's password digest. */
   credentials: 'zkcluster.dev/credentials',
@@ -104,13 +107,18 @@ export const Annotation = {
    * (`AUTH_STAGES`).
    */
   auth: 'zkcluster.dev/auth',
-  /** On the logins Secret: a hash of the last `spec.auth` whose passwords and ACLs took effect. */
+  /**
+   * On the Secret with the passwords of `spec.auth`: a hash of the last `spec.auth` whose passwords
+   * and ACLs took effect.
+   */
   authApplied: 'zkcluster.dev/auth-applied',
-  /** On the logins Secret: why the current `spec.auth` can't be applied. */
+  /**
+   * On the Secret with the passwords of `spec.auth`: why the current `spec.auth` can't be applied.
+   */
   authProblem: 'zkcluster.dev/auth-trouble',
   /**
-   * On the Secret with the passwords of `spec.auth`: `true` if the operator may have restricted the
-   * ACL of the root znode.
+   * On the Secret with the passwords of `spec.auth`: set to `true` if the operator may have
+   * restricted the ACL of the root znode.
    */
   rootClosed: 'zkcluster.dev/root-closed',
   /**
@@ -118,9 +126,15 @@ export const Annotation = {
    * Secret's content was generated.
    */
   rotatedAt: 'zkcluster.dev/rotated-at',
-  /** On the Secrets of managed TLS: the DNS domain of the members that they were made for. */
+  /**
+   * On the TLS Secrets that the operator manages: the DNS domain of the members for which the
+   * certificates were made.
+   */
   domain: 'zkcluster.dev/member-domain',
-  /** On the members' Secret of managed TLS: when the operator last changed its content. */
+  /**
+   * On the Secret with the members' certificate, if the operator manages it: when the operator last
+   * changed the Secret's content.
+   */
   changedAt: 'zkcluster.dev/changed-at',
   /**
    * On an observer's pod: the local volumes that may be discarded. The cluster autoscaler may then
@@ -182,10 +196,11 @@ export function commonLabels(cluster: string): Labels {
 }
 
 /**
- * Returns the labels of `spec.labels`, without the keys that the operator uses itself. Some objects
- * must not have those keys, so they are dropped everywhere. For example, `guardPods` keeps pods
- * from mounting the CA's Secret, but only while that Secret lacks the cluster's label. And Argo CD
- * would prune PVCs that had the label `app.kubernetes.io/instance`.
+ * Returns the labels of `spec.labels`, without the keys that the operator uses itself. Those keys
+ * would do harm on some objects, so they are dropped for all objects. Two examples:
+ * - The setting `guardPods` keeps pods from mounting the CA's Secret, but only while that Secret
+ *   lacks the cluster's label.
+ * - Argo CD would prune PVCs that had the label `app.kubernetes.io/instance`.
  */
 export function givenLabels({ labels = {} }: Pick<ZkClusterSpec, 'labels'>): Labels {
   const own = commonLabels('')

@@ -88,8 +88,10 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
 /**
  * Builds the Service of an observer pool. A pool that may scale to zero could leave its clients
  * without a member. So the Service of such a pool always selects the same members as the cluster's
- * Service. Switching the selector only when the pool becomes empty wouldn't be safe, because the
- * change would have to reach all Kubernetes nodes before the last observer is drained.
+ * Service.
+ *
+ * It wouldn't be safe to switch the selector only when the pool becomes empty. The change would
+ * have to reach all Kubernetes nodes before the last observer is drained.
  */
 export function poolService(input: DesiredInput, pool: Pool): Manifest {
   const { meta, spec } = pool.resource

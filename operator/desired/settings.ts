@@ -56,7 +56,7 @@ export interface Facts {
   readonly restartAsked: string | undefined
   /** The zoo.cfg that new voters currently get, if there is one. */
   readonly zooCfg: string | undefined
-  /** When `kubectl rollout restart` was last requested, by StatefulSet. */
+  /** For each StatefulSet, the time at which `kubectl rollout restart` was last run on it. */
   readonly restartedAt: ReadonlyMap<string, string>
   /**
    * The voters that must wipe their disks, because the data dates from before they were removed

@@ -6,7 +6,7 @@ import type { ClientTls, ZkClusterSpec } from '../api/types.ts'
 import type { PortName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 
-/** Names of the volumes. Each is a Secret. */
+/** The names of the pod volumes that mount the TLS Secrets. */
 export const TlsVolume = { clients: 'tls-clients', members: 'tls-members' } as const
 
 const MOUNTS = '/etc/zkcluster'
@@ -25,7 +25,7 @@ export interface TlsSecret {
   readonly keys: readonly string[]
 }
 
-/** Secrets that new pods mount. */
+/** Returns the TLS Secrets that newly created pods mount. */
 export function tlsSecretsOf({ cluster, facts }: DesiredInput): readonly TlsSecret[] {
   return tlsSecrets({ clients: cluster.spec.tls?.clients, members: facts.memberTls })
 }

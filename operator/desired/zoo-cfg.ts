@@ -22,7 +22,10 @@ import { tlsConfig } from './tls.ts'
 export const Path = {
   data: '/data',
   log: '/datalog',
-  /** zoo.cfg and the dynamic files that the member writes, on its own volume. */
+  /**
+   * The folder for zoo.cfg and the dynamic configuration files. The member writes them itself, so
+   * the folder is on its data volume.
+   */
   conf: '/data/conf',
   /** The immutable ConfigMap. */
   config: '/etc/zkcluster/config',

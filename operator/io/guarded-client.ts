@@ -54,9 +54,9 @@ export class GuardedClient extends KubeClient {
       const found = (await this.get(key))?.metadata
       const missing = missingGuardLabels({ namespace, ...found }, cluster)
       if (missing === undefined) continue
-      // The archive's PVC shows which cluster it is for with a special label. It must not have the
-      // cluster's usual label, because users delete the members' PVCs by that label and would
-      // delete the archive too.
+      // The archive's PVC names its cluster in a special label, instead of the usual cluster label.
+      // Users delete the members' PVCs by the usual label, and would otherwise delete the archive
+      // too.
       const isArchive = key.kind === KINDS.claim.kind
       if (isArchive && found?.labels?.[Label.backupOf] === cluster.name) continue
       const expected = isArchive ? `the label ${Label.backupOf}: ${cluster.name}` : missing

@@ -26,7 +26,10 @@ export async function serveHealth(
   })
 }
 
-/** Pages by path. A rejected promise becomes a status 500. */
+/**
+ * Maps each URL path to a function that produces the page. If the function rejects, the response
+ * has status 500.
+ */
 type Pages = Readonly<Record<string, () => Promise<Page>>>
 
 interface Page {

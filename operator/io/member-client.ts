@@ -43,9 +43,9 @@ interface MemberPorts {
 
 const TIMEOUT_MS = 2000
 /**
- * The total time limit for the requests in `describe` if the pod is ready. A slow member in a ready
- * pod may just be busy, so it gets more time than usual. The limit can't be much longer, because
- * the operator won't restart a member based on data that is more than ten seconds old.
+ * The total time limit for querying a member (`describe`) whose pod is ready. If such a member is
+ * slow, it may just be busy, so it gets more time than usual. The limit can't be much longer,
+ * because the operator restarts a member only if its information is at most ten seconds old.
  */
 const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
@@ -183,8 +183,8 @@ export function answerOf(
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),
     ...failedLookupsOf(pod),
-    // The member's message ends with a command to run. Remove that part, because the command only
-    // applies outside Kubernetes.
+    // A member that refuses to serve ends its explanation with a command to run. Remove that part,
+    // because the command only applies outside Kubernetes.
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,

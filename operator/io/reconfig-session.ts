@@ -1,6 +1,6 @@
 /**
- * Reconfigures an ensemble in one short session. The session ends with a sync, so that the member's
- * later answers to the operator include the reconfiguration.
+ * Reconfigures an ensemble through a short session with one member. The session ends with a sync,
+ * so that this member already knows the new configuration when the operator next asks it.
  */
 
 import type { ZkClient } from '../../client/client.ts'

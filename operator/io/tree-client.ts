@@ -82,8 +82,9 @@ export class TreeClient implements TreeApi {
 }
 
 /**
- * Marks a tenant's quota. It is the value of the tenant's znode below /zookeeper/quota, and
- * distinguishes that quota from one that a deleted ZkNode has left behind.
+ * The operator writes this text to a quota's znode below /zookeeper/quota if the quota is for a
+ * tenant. That distinguishes it from a quota that was set for a ZkNode and remained after the
+ * ZkNode was deleted.
  */
 const OF_TENANT = 'tenant'
 
@@ -192,8 +193,8 @@ async function remove(
 }
 
 /**
- * Removes the empty parents of `path`, below the tenant's top znode. They count against the
- * tenant's quota, and their ACL doesn't let the tenant delete them.
+ * Removes the empty ancestors of `path` that lie below the root of a tenant's subtree (one of
+ * `tops`). They count against the tenant's quota, and their ACL doesn't let the tenant delete them.
  */
 async function removeParents(zk: ZkClient, path: string, tops: readonly string[]): Promise<void> {
   const isBelowTop = (at: string): boolean =>

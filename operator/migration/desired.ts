@@ -64,9 +64,9 @@ function peerAt(host: string): readonly Part[] {
 }
 
 /**
- * The tree should use at most this share of the memory that a member has for data. It is the level
- * at which an alert fires: 80 % of what remains after one sixteenth is reserved
- * (`MemoryShares.reserveBytes`).
+ * The tree should use at most this share of the memory that a member has for data. One sixteenth of
+ * that memory is reserved (`MemoryShares.reserveBytes`), and an alert fires when the tree fills 80
+ * % of the rest.
  */
 const TREE_SHARE: number = (15 / 16) * 0.8
 const STEP_MIB = 64

@@ -16,14 +16,15 @@ import { deletePolicy, kubectl, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**
- * The Helm values that reset `zooServers` in Bitnami's chart, which was changed for the migration.
- * We use an empty string, because Helm would ignore a null with `--reuse-values`.
+ * The migration sets `zooServers` in Bitnami's Helm chart, and these values reset it. We use an
+ * empty string, because Helm would ignore a null with `--reuse-values`.
  */
 const FORMER_VALUES = { zooServers: '' }
 
 /**
- * Returns the next step for abandoning the migration. The first step returns the Services to the
- * old members, because Helm 4 refuses to upgrade a release whose Service was modified.
+ * Returns the next step for abandoning the migration. The first step is to give the Services back
+ * to the old members. It must come before the old Helm values are restored, because Helm 4 refuses
+ * to upgrade a release whose Service was modified.
  */
 export function giveUpStep(
   observed: Observed,

@@ -48,8 +48,9 @@ export function nextStep(now: Situation): NextStep | undefined {
   if (wanted === undefined) return undefined
   const old = typeof migration.workload === 'string' ? undefined : migration.workload
   const reached = reachedStage(observed, migration)
-  // Abandoning the migration deletes the new members, so suggest it only while an old member is the
-  // leader. If a new member leads, the new members may have the only copy of the data.
+  // The user may want to abandon the migration, which deletes the new members. Suggest that step
+  // only while an old member is the leader. If a new member leads, the new members may have the
+  // only copy of the data.
   const givesUp =
     wanted === 'Check' && reached === 'Shadow' && servingLeader(observed)?.old !== undefined
   const urgent =
@@ -143,8 +144,9 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
 
 /**
  * Explains an obstacle to the migration. Users can override some obstacles by listing them in
- * `migrateFrom.accept`. That needs their judgement, so they get a hint but no ready-made command.
- * `MemberDown` gets no hint, because its own message already has one.
+ * `migrateFrom.accept`. Users must judge that risk themselves, so the text mentions the field but
+ * offers no ready-made command. For `MemberDown`, the obstacle's own message already mentions the
+ * field.
  */
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
@@ -155,9 +157,8 @@ function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
 }
 
 function setStage({ observed, step }: Situation, stage: string, description: string): NextStep {
-  // If the cluster has a problem, report that instead of suggesting the next stage.
-  // `MigrationBlocked` doesn't count as a problem, because an obstacle to the migration blocks only
-  // one particular stage.
+  // If the cluster has a problem, report it instead of suggesting the next stage. Make an exception
+  // for `MigrationBlocked`, because it blocks only one particular stage of the migration.
   if (step.step === 'refused' && step.reason !== 'MigrationBlocked') {
     return { description: `First solve this problem: ${step.message}.` }
   }
@@ -219,10 +220,10 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
 }
 
 /**
- * Chooses an environment variable in which to configure a super user on the old members. It picks
- * one that the Helm release doesn't set, because Helm would otherwise refuse or undo our change.
- * Returns undefined if the old members may already have a super user, possibly from a Secret. An
- * existing super user must never be replaced.
+ * Chooses the environment variable through which the old members get a super user. It must be a
+ * variable that their Helm release doesn't set, because Helm would otherwise refuse or undo our
+ * change. Returns undefined if the old members may already have a super user, which must never be
+ * replaced. That includes the case in which `SERVER_JVMFLAGS` comes from a Secret.
  */
 function superUserVariable({ variables }: OldWorkload): string | undefined {
   const mayExist =

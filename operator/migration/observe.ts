@@ -50,7 +50,10 @@ function recordOf(cluster: ZkCluster, map: LiveObject | undefined): MigrationRec
   return found.find(record => record?.uid === cluster.meta.uid)
 }
 
-/** Parses the record. Returns undefined if there is none, or if a user has damaged it. */
+/**
+ * Parses the stored state of a migration. Returns undefined if there is none, or if a user has
+ * damaged it.
+ */
 function parseRecord(text: string | undefined): MigrationRecord | undefined {
   if (text === undefined) return undefined
   try {
@@ -70,10 +73,10 @@ interface Objects {
 }
 
 /**
- * Returns the cluster with `firstId`, the id of its first voter, filled in from the existing
- * Kubernetes objects. An id that is already set is kept. The ids that a migration has chosen must
- * never change, even if the ZkCluster is deleted and then recreated with the same
- * PersistentVolumeClaims.
+ * Returns the cluster with `firstId`, the id of its first voter. If `firstId` isn't set yet, it is
+ * looked up in the existing Kubernetes objects. The lookup is needed because the ids that a
+ * migration has chosen must never change. That holds even if the ZkCluster is deleted and then
+ * recreated with the same PersistentVolumeClaims.
  */
 export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
   if (cluster.firstId !== undefined) return cluster
@@ -184,13 +187,14 @@ function knownMembership(
 ): Membership | undefined {
   const [newest] = observed.pods
     .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
-    // Ignore configurations that the voters in `recorded` didn't agree to. A non-voting member may
-    // have received one from a leader that those voters didn't elect.
+    // `recorded` is the configuration that the operator last accepted. Ignore configurations that
+    // its voters didn't agree to. A non-voting member may have received such a configuration from a
+    // leader that those voters didn't elect.
     .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
-  // Ignore a configuration with version 0, because it may never have been committed. Such a version
-  // appears if reconfig is disabled in the old ensemble. A new member then just reports the list of
-  // servers that it started with.
+  // Ignore a configuration with version 0, because it may never have been committed. A new member
+  // reports version 0 if reconfig is disabled in the old ensemble. Its configuration is then just
+  // the list of servers that it started with.
   const proven = newest?.version === 0n ? undefined : newest
   return observed.committed ?? proven ?? recorded
 }

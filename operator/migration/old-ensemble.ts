@@ -66,7 +66,10 @@ export interface OldPod {
   readonly changedMs: number | undefined
   /** When the pod became ready, or undefined if it isn't ready. */
   readonly readySinceMs: number | undefined
-  /** True if the template has a setting for the migration that this pod lacks. */
+  /**
+   * True if this pod must restart to get a setting that the migration needs. The pod template
+   * already has the setting.
+   */
   readonly needsRestart: boolean
 }
 

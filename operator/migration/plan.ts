@@ -63,9 +63,10 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
   const stage = cluster.spec.migrateFrom?.stage
-  // Refuse to begin a migration at the stage Switch or Finish. A user may apply the manifest of a
-  // finished migration again, even in another namespace. Its `migrateFrom.servers` may now point to
-  // the cluster that replaced the old ensemble, and we must not take that cluster over.
+  // Refuse to begin a migration at the stage Switch or Finish. Such a spec may be the manifest of a
+  // finished migration that a user has applied again, perhaps in another namespace. The addresses
+  // in its `migrateFrom.servers` may by now lead to the ZkCluster that replaced the old ensemble.
+  // We must not take that cluster over.
   if (stage === 'Switch' || stage === 'Finish') {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
     return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
@@ -94,8 +95,9 @@ export const migrate: Rule = world => {
     const objects = [desired.voterSet(cluster.spec.voters, set.claimSizes)]
     return { step: 'apply', objects, message: 'starting members that follow without a vote' }
   }
-  // If the user has removed `migrateFrom` after all old members lost their votes, continue as in
-  // the stage Switch. That way, a new voter that has lost its disk still gets its vote back.
+  // The user may have removed `migrateFrom` after all old members lost their votes. In that case,
+  // act as if the stage were still Switch. The steps of that stage give a new voter its vote back
+  // if it has lost its disk.
   const stage = cluster.spec.migrateFrom?.stage ?? (hasOldVoters(observed) ? undefined : 'Switch')
   if (migration.old.secretProblem !== undefined && hasOldVoters(observed)) {
     return blocked(observed, migration, 'Shadow')
@@ -135,20 +137,21 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
     const leaving = members.map(({ id }) => id)
     return reconfig(open, { leaving }, `Finish: removing ${listed(members.map(old => old.name))}`)
   }
-  // An old member closes its client connections when its role changes. Those clients need the other
-  // old members, so wait until all of them serve.
+  // An old member closes its client connections when its role changes. Its clients then reconnect
+  // to the other old members. So change no role until all old members are serving.
   const away = members.find(old => !old.isReady && !gone.has(old.id))
   if (away !== undefined)
     return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
   // If the user has declared an old voter gone, take its vote away before a new member gets one.
-  // The reconfiguration that promotes an observer needs a quorum of the new configuration, and only
-  // the voters that already serve count towards that quorum.
+  // Otherwise the promotion of the new member might find no quorum. It needs a quorum of the new
+  // configuration, and neither the gone voter nor the new member counts towards that quorum.
   const dead = voting.find(({ id }) => gone.has(id))
   if (joiner !== undefined && dead === undefined) {
     const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
     if (silent === undefined) return join({ ...world, gate: open })
-    // If the joining pod isn't ready, return no step, so that later rules can deal with that pod.
+    // Wait until the old member `silent` has shown that it can reach the joining pod. If that pod
+    // isn't ready, return no step instead, so that later rules can deal with the pod.
     const message = `${silent.name} has not shown yet that it reaches ${joiner.name}`
     return joiner.isReady ? wait('MemberSyncing', message) : undefined
   }
@@ -187,9 +190,9 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
       return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
-    // The member that is getting its vote back is still an observer, so it can't acknowledge the
-    // reconfiguration. The running voters must therefore form a quorum of the new configuration
-    // without that member.
+    // `next` is still an observer, so it can't acknowledge the reconfiguration that gives it its
+    // vote back. The running voters must form a quorum of the new configuration without it. If they
+    // can't, a broken new voter is removed first.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
     if (2 * present > open.voters.length + 1 || broken.length === 0) {
       return withRole(observed, open, next, 'participant', `the way back: ${next.name} votes again`)
@@ -202,9 +205,9 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
 }
 
 /**
- * Delays a change of leader if a possible new leader may have just got a new IP address. Apache
- * members would keep trying its former address for `initLimit` ticks, and would serve no clients
- * during that time.
+ * Delays a change of leader while one of the possible new leaders has only recently started,
+ * because it may have a new IP address. If that member became the leader, Apache members would keep
+ * trying its former address for `initLimit` ticks. They would serve no clients during that time.
  */
 function awaitAddresses(
   observed: Observed,

@@ -13,8 +13,8 @@ import { oldMembersRemedy } from './split-remedy.ts'
 import { staticServers } from './static-servers.ts'
 
 /**
- * How long old members may use an outdated address. CoreDNS caches it for 30 s, and Java for
- * another 30 s.
+ * How long the old ensemble's members may keep using a pod's previous IP address. CoreDNS caches
+ * the address for 30 s, and Java for another 30 s.
  */
 export const OLD_ADDRESS_MS = 60_000
 
@@ -117,9 +117,9 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const message = `Old members have another configuration, and ${splitText(observed)}.`
     yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
   }
-  // Old members may forget a reconfiguration when they restart. That is an obstacle only in the
-  // stage Shadow, while all voters are still old members. After that stage, some new members are
-  // already voters, and stopping halfway would be no safer than continuing.
+  // Old members may forget a reconfiguration when they restart. Report that as an obstacle only in
+  // the stage Shadow, while all voters are still old members. Later, some new members are already
+  // voters, and stopping the migration halfway would be no safer than continuing.
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
@@ -134,9 +134,9 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
     return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
   })
-  // Find a pod that runs without the settings for a migration. That can happen if the ZkCluster was
-  // recreated during a migration. The operator then learns of the migration only from running
-  // members, so it may have started this pod before it knew.
+  // Look for a pod that was started without the settings for a migration. That can happen if the
+  // ZkCluster was recreated during a migration. The operator then has to learn of the migration
+  // from the running members, and may have started the pod before it did.
   const unaware = pods.find(
     ({ id, answer }) => answer?.isServing && !answer.shadow && !isCommittedVoter(observed, id),
   )

@@ -26,8 +26,9 @@ export function staticServers(
   if (workload.layout !== 'bitnami') return undefined
   const voters = listedVoters(workload.variables.get('ZOO_SERVERS') ?? '')
   const old = voters.filter(id => members.some(member => member.id === id))
-  // The old StatefulSet must use the OnDelete strategy. During a rolling update, a restarted pod
-  // could still get the previous template, with the previous ZOO_SERVERS.
+  // The old StatefulSet must use the OnDelete strategy, so that every restarted pod gets the
+  // current ZOO_SERVERS. During a rolling update, a restarted pod could still get the previous
+  // template.
   const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumOf(voters.length)
   if (isSafe) return undefined
   const { length } = record.oldVoters

@@ -24,8 +24,8 @@ export async function observeCertificates(
 ): Promise<ObservedCertificates | undefined> {
   const [wanted, own] = [spec.tls?.members, names.managedTls(name)]
   const isWanted = wanted !== undefined && wanted.secretName === undefined
-  // Even if the spec no longer asks for the operator's certificates, pods still mount their Secret
-  // until the switch back to plaintext is complete.
+  // The spec may no longer ask for certificates that the operator manages. Pods still mount the
+  // Secret with those certificates until the switch back to plaintext is complete.
   const isMounted = setups.some(each => each.memberTls?.secretName === own)
   if (!isWanted && (!isMounted || wanted?.secretName === own)) return undefined
   const [authority, members] = await Promise.all(

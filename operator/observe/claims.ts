@@ -38,8 +38,8 @@ export async function observeClaims(
 }
 
 /**
- * Returns a StorageClass that the spec asks for but that doesn't exist. The result is also
- * undefined if the operator may not read classes.
+ * Returns the name of a StorageClass that the spec asks for but that doesn't exist. Returns
+ * undefined if no missing class is found, or if the operator isn't allowed to read StorageClasses.
  */
 export async function observeStorageClasses(
   kube: KubeApi,

@@ -26,7 +26,8 @@ export function containerStatuses(pod: unknown): readonly Json[] {
 }
 
 /**
- * Returns when a container that is in a crash loop last exited, or undefined if the pod has none.
+ * Returns the time of the latest exit among the pod's containers that are in a crash loop. Returns
+ * undefined if no container is in a crash loop.
  */
 export function crashedMs(pod: unknown): number | undefined {
   // When a pod is deleted, its containers may exit with any code, which isn't a crash.
@@ -58,8 +59,9 @@ function lastEnd(status: unknown): unknown {
 }
 
 /**
- * Whether a container failed by itself. Exit codes above 128 come from signals, and 255 from a node
- * that has restarted.
+ * Whether a container failed by itself, rather than being stopped from outside. Exit codes above
+ * 128 don't count: they mean that a signal ended the container, or (255) that its node restarted.
+ * Running out of memory does count.
  */
 function isOwnFailure(end: unknown): boolean {
   const code = numberAt(end, 'exitCode') ?? 0

@@ -28,12 +28,12 @@ export function judgeLeaders(
       const config = membershipIn(answer?.membership)
       const isStray =
         config !== undefined &&
-        // A version that is at least as high as the last known one normally makes a configuration
-        // trustworthy. The operator's own members never forget their configuration, so a higher
-        // version from them always comes from a reconfiguration or a recovery. That isn't true of
-        // an Apache server (`old`) in a migration, which can fall back to an earlier configuration
-        // and give it a higher version. So for an Apache leader, or for a lower version, check
-        // whether the voters have agreed to the configuration.
+        // We normally trust a configuration whose version is at least as high as the last version
+        // that we know. The operator's own members never forget their configuration, so they raise
+        // the version only in a reconfiguration or a recovery. But during a migration, the leader
+        // may be an Apache server (`old` is set). Such a server can fall back to an earlier
+        // configuration and give it a higher version. So if the leader is an Apache server, or if
+        // the version is lower, check whether the voters have agreed to the configuration.
         (old !== undefined || config.version < lastVersion(cluster)) &&
         !isChosen(cluster, config, members, recorded)
       return { name, config, isStray, voters: config === undefined ? [] : voterIds(config) }
@@ -53,8 +53,8 @@ export function judgeLeaders(
 }
 
 /**
- * Checks whether `config` has been agreed to by the voters of `recorded`, the configuration that
- * the operator last accepted.
+ * Checks whether the voters in `recorded` have agreed to `config`. `recorded` is the configuration
+ * that the operator last accepted.
  */
 export function isChosen(
   { meta }: ZkCluster,
@@ -65,15 +65,14 @@ export function isChosen(
   if (recorded === undefined) return true
   const own = votersOf(recorded).filter(voter => !isOldMember(meta, voter))
   const [before, now] = [voterIds(recorded), voterIds(config)]
-  // Accept any configuration if all recorded voters belong to the old ensemble. That is the case in
-  // Shadow, the stage of a migration in which the new members don't vote yet. The old ensemble may
-  // then change its members in any way.
+  // Accept any configuration if all voters in `recorded` belong to the old ensemble of a migration.
+  // That is the case in the stage Shadow, in which the new members don't vote yet. During that
+  // stage, the old ensemble may change its members in any way.
   if (own.length === 0 || before.join() === now.join()) return true
   // The operator adds or removes one voter at a time, and records each change before it makes the
-  // next. So accept a configuration that comes from a reconfig, if its quorums overlap with those
-  // of the recorded configuration. The version shows where a configuration comes from. After a
-  // reconfig, the version is a transaction's zxid, whose counter is above 0. A version from a
-  // configuration file has the counter 0.
+  // next. So accept `config` if it comes from a reconfig and its quorums overlap with those of
+  // `recorded`. To recognise a reconfig, read the version of `config` as a zxid. The zxid's counter
+  // is above 0 after a reconfig, and is 0 if the version comes from a configuration file.
   if (counterOf(config.version as Zxid) > 0 && !haveSeparateQuorums(before, now)) return true
   const following = own.filter(({ id }) => {
     const served = membershipIn(members.find(member => member.id === id)?.answer?.membership)

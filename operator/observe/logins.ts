@@ -1,6 +1,6 @@
 /**
- * Reads the state of `spec.auth`: how the pods use it, and how much of it has taken effect. The
- * code in operator/applications applies its passwords and ACLs.
+ * Reads how the pods use `spec.auth`, and how much of `spec.auth` has taken effect. The passwords
+ * and ACLs themselves are applied by the code in operator/applications.
  */
 import { unless } from '../../lib/kubernetes/errors.ts'
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
@@ -14,8 +14,9 @@ import type { ObservedLogins } from '../ports/observed.ts'
 import { type Login, storedLogins } from './stored-logins.ts'
 
 /**
- * Returns the `AuthStage` of a pod or of a StatefulSet's pod template. The stage says who logs in
- * with passwords, and how far the members have got in switching to them.
+ * Returns the `AuthStage` of a pod or of a StatefulSet's pod template. The stage says whether only
+ * clients log in with passwords, or how far the members have got in using passwords between each
+ * other.
  */
 export function readAuth(pod: unknown): AuthStage | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.auth)
@@ -23,8 +24,8 @@ export function readAuth(pod: unknown): AuthStage | undefined {
 }
 
 /**
- * Reads the state of the logins from their Secret. Returns undefined if `spec.auth` isn't set, or
- * if the Secret hasn't been written for this ZkCluster yet.
+ * Reads the Secret that holds the users' passwords, and returns the state that it records. Returns
+ * undefined if `spec.auth` isn't set, or if the Secret hasn't been written for this ZkCluster yet.
  */
 export async function observeLogins(
   kube: KubeApi,

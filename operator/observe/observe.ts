@@ -192,10 +192,10 @@ function mapOf(objects: readonly LiveObject[], named: readonly string[]): LiveOb
 }
 
 /**
- * Returns the zoo.cfg that the voters currently use, because building on any other zoo.cfg would
- * restart them. Normally it comes from the pod template of their StatefulSet. If the StatefulSet is
- * being recreated, or a user has edited its template, the result is the newest zoo.cfg that a
- * voter's pod uses.
+ * Returns the zoo.cfg that the voters currently use. The operator must know this text, because any
+ * change to it restarts the voters. It normally comes from the ConfigMap that their StatefulSet's
+ * pod template mounts. If the StatefulSet is being recreated, or a user has edited its template,
+ * the result is the newest zoo.cfg that a voter's pod uses.
  */
 function zooCfgOf(
   objects: readonly LiveObject[],

@@ -57,7 +57,10 @@ export function priorityOf(pod: unknown): number {
   return numberAt(pod, 'spec', 'priority') ?? 0
 }
 
-/** The init container of Velero's file-system restore, and its former name. */
+/**
+ * The current and the former name of the init container that Velero adds to a pod for a file-system
+ * restore.
+ */
 const RESTORE_HELPERS: ReadonlySet<unknown> = new Set(['restore-wait', 'restic-wait'])
 
 function isBeingRestored(pod: LiveObject): boolean {

@@ -22,9 +22,9 @@ export async function quotaRefusals(
   const quotas = (await unless('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
   const [excess] = quotas.flatMap(quota => excessOf(quota, objectAt(set, 'spec', 'template')))
   if (excess === undefined) return []
-  // List the pods after the quotas. A quota counts a pod as soon as it is created. If the pod list
-  // were older, a new pod could fill the quota and still look missing, and would be reported as
-  // rejected.
+  // Fetch the pods only now, after the quotas were fetched. In the opposite order, a pod that is
+  // created in between would count towards the quota but be missing from the list of pods. We would
+  // then wrongly report that the quota has rejected that pod.
   const labels = objectAt(set, 'spec', 'selector', 'matchLabels')
   const selector = Object.keys(labels).map(key => `${key}=${textAt(labels, key)}`)
   const pods = await kube.list(KINDS.pod, namespace, selector.join())

@@ -50,8 +50,9 @@ export function metaOf({ metadata }: LiveObject): ObjectMeta {
 }
 
 /**
- * Whether the pool that was created for `spec.observers` has been scaled or edited, so that it no
- * longer matches. Fields that `spec.observers` omits may have any value.
+ * Checks whether the ZkObservers object that the operator created from `spec.observers` now differs
+ * from that field, because it was scaled or edited. Fields that `spec.observers` omits aren't
+ * compared.
  */
 export function isPoolEdited({ spec, ownerUid }: ZkObservers, cluster: ZkCluster): boolean {
   const wanted = cluster.spec.observers

@@ -23,9 +23,10 @@ export async function observeSameNamed(
   const found = await Promise.all(unseen.map(key => kube.get(key)))
   const sameNamed = new Map<string, ObservedObject>()
   for (const object of found) {
-    // Skip an object that has the cluster's label, because it belongs to this cluster. It can be
-    // missing from `observed` for two reasons: it was created after the operator had listed the
-    // objects, or the StatefulSet created it.
+    // Skip an object that has the cluster's label, because it belongs to this cluster. Such an
+    // object is missing from `observed.objects` if it was created after the operator listed the
+    // objects. It is also missing if it was created by the StatefulSet controller rather than by
+    // the operator.
     if (object === undefined || object.metadata.labels?.[Label.cluster] === name) continue
     sameNamed.set(shortKey(keyOf(object)), readObject(object))
   }

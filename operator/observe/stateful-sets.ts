@@ -161,11 +161,11 @@ const SOURCES = ['volumeName', 'dataSource', 'dataSourceRef'] as const
  * Returns `adopted` if a PVC's data comes from outside the cluster.
  *
  * Every PVC that was created for a ZkCluster has a voter's role label. A PVC without that label was
- * created elsewhere, and a user has added the cluster's label to it. Its data must be kept, so
- * members with empty disks must not outvote the member that uses it.
+ * created elsewhere, and a user has added the cluster's label to it. The data on such a PVC must be
+ * kept, so members with empty disks must not outvote the member that uses the PVC.
  *
- * Such a PVC may stay unbound until its pod is scheduled. So it also counts as adopted while it is
- * unbound, if it names a volume or a data source.
+ * A bound PVC without the role label is always taken to hold data. But a PVC may stay unbound until
+ * its pod is scheduled. So an unbound one counts too, if it names a volume or a data source.
  */
 function originOf(object: LiveObject): string | undefined {
   if (object.metadata.labels?.[Label.role] !== undefined) return undefined
@@ -176,7 +176,8 @@ function originOf(object: LiveObject): string | undefined {
 }
 
 /**
- * Kubernetes keeps these conditions until the volume has grown or the claim requests another size.
+ * The conditions of a PVC which report that its resize has failed. Kubernetes keeps them until the
+ * volume has grown or the PVC requests another size.
  */
 const GROWTH_ERRORS = ['ControllerResizeError', 'NodeResizeError'] as const
 

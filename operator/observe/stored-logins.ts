@@ -10,12 +10,14 @@ export interface Login {
   readonly uid: string
   readonly name: string
   readonly password: string
-  /** The value of `Logins.revision` at which this password first appeared. */
+  /** The revision of the logins (`Logins.revision`) in which the user got this password. */
   readonly since: number
   readonly previous?: string | undefined
   /** The user's subtrees, separated by commas. Absent if the user isn't confined. */
   readonly subtrees?: string | undefined
-  /** The revision of the logins in which this value of `subtrees` first appeared. */
+  /**
+   * The revision of the logins (`Logins.revision`) in which the user got the current `subtrees`.
+   */
   readonly subtreesSince?: number
 }
 

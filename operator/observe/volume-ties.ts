@@ -17,10 +17,7 @@ interface StrandedVolume {
   /** The volume can be mounted only on nodes whose label `key` has one of the `values`. */
   readonly key: string
   readonly values: readonly string[]
-  /**
-   * Whether any node with a matching label still exists. Any such node isn't ready, or the volume
-   * wouldn't be stranded.
-   */
+  /** Whether any node with a matching label still exists. If so, none of those nodes is ready. */
   readonly hasNodes: boolean
 }
 

@@ -19,9 +19,9 @@ import type { World } from './world.ts'
 import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
 
 /**
- * Checks whether the cluster has yet to adopt its PersistentVolumeClaims. That is the case if no
- * member has started, and no ZkCluster has used any of the claims. A cluster that is being restored
- * has no claims to adopt.
+ * Checks whether the cluster still has to adopt the PersistentVolumeClaims of an old ensemble. That
+ * is the case if no member has started, and no ZkCluster has used any of the claims. A cluster that
+ * is being restored has no claims to adopt.
  */
 function isAboutToAdopt(observed: Observed): boolean {
   const { cluster, claims, startList } = observed

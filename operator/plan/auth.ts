@@ -18,9 +18,10 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
 }
 
 /**
- * Returns the value of `AUTH_STAGES` that new pods should use. A cluster passes through these
- * stages when it switches to passwords (`spec.auth`). A pod can't start without the Secret that
- * holds the logins, so the stage doesn't advance until that Secret exists.
+ * Returns the password stage (one of `AUTH_STAGES`) that new pods should use. A cluster passes
+ * through these stages when it switches to passwords (`spec.auth`). The stage doesn't advance until
+ * the Secret with the logins exists, because a pod in the next stage couldn't start without that
+ * Secret.
  */
 export function authOf(observed: Observed): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec
@@ -49,8 +50,9 @@ const STAGE_TEXTS: Readonly<Record<AuthStage, string>> = {
 }
 
 /**
- * Describes what the stage `next` changes, as a clause to append to the message about a restart.
- * The clause starts with a comma, and is empty if the stage doesn't change.
+ * Returns a clause that says what changes when members go from the password stage `before` to
+ * `next`. The caller appends it to the message about a restart, so it starts with a comma. It is
+ * empty if the two stages are the same.
  */
 export function authRoundText(before: AuthStage = 'clients', next: AuthStage = 'clients'): string {
   return before === next ? '' : `, with which ${STAGE_TEXTS[next]}`

@@ -79,8 +79,8 @@ export function dueStep(
   if (limits === undefined) return undefined
   const last = status.autoscaling?.lastStep
   if (last?.generation === meta.generation && last.from === now) return last
-  // The API server gives a new pool one replica by default. That value isn't the user's choice, so
-  // a new pool starts at `minReplicas` instead.
+  // The API server gives a new pool one replica by default. So if a new pool has one replica,
+  // assume that the user didn't choose that number, and start at `minReplicas` instead.
   const isNew = now === 1 && !observed.sets.has(names.pool(meta.name))
   const to = clamp(isNew ? 0 : now, limits)
   const why = `${now > limits.maxReplicas ? 'maxReplicas' : 'minReplicas'} is ${to}`
@@ -135,8 +135,8 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   }
   const now = pool.spec.replicas
   // Unlike load and latency, the number of connections is an exact count. So if there are too many
-  // connections, the pool grows at once, and the autoscaler doesn't check later whether that
-  // helped.
+  // connections, the pool grows at once. The autoscaler also skips its later check of whether the
+  // growth has helped.
   const counted = needs.find(need => need.target === 'connections')
   if (counted !== undefined && clamp(counted.replicas, limits) > now) {
     return step(situation, clamp(counted.replicas, limits), counted)
@@ -151,8 +151,8 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   if (largest.replicas > now) return grow(situation, largest)
   const known = group.pods.filter(pod => pod.isReady && pod.answer !== undefined)
   // The effect of the last scaling step can't be judged until the new observers serve clients.
-  // Return early until then, so that the status keeps the measurements from before that step
-  // (`baseline`).
+  // Until then, return early. The code below would clear `baseline`, which holds the measurements
+  // from before that step.
   if (!isTooLarge && known.length < group.size) return { reason: 'Settling' }
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
@@ -175,8 +175,9 @@ function areClientsMoving({ observed, group }: Situation): boolean {
 function grow(situation: Situation, need: Need): Decision {
   const { observed, pool, limits, group } = situation
   const { replicas: now } = pool.spec
-  // Wait for observers that are starting, in any pool that shares the load. Don't wait for those
-  // that have a problem, or a stuck observer of another pool would keep this pool from growing.
+  // Wait while observers are starting in any pool that shares the load. Don't wait for an observer
+  // that has a problem. Otherwise a stuck observer of another pool would keep this pool from
+  // growing.
   const isStarting = group.pods.some(
     pod => !pod.isVoter && !pod.isReady && pod.problem === undefined,
   )

@@ -52,8 +52,8 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
   const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
   if (old !== undefined) {
-    // PVCs that were left by an earlier cluster hold newer data than any backup, so they are used
-    // instead of the backup.
+    // An earlier cluster has left PVCs behind. They hold newer data than any backup, so don't
+    // restore a backup over them.
     const isMeant =
       restore === undefined ||
       !isFixed(restore) ||

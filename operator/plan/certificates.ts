@@ -120,9 +120,9 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
     member: { host: `*.${domain}`, issuer: ca },
   }
   const { certificate, issuer, trusted = [] } = members ?? {}
-  // If the members' current certificate is unusable, they can't connect to each other anyway. So
-  // issue a certificate from the new CA right away, and skip the three steps that are described at
-  // the top of this file.
+  // If the members' current certificate is unusable, the members can't connect to each other
+  // anyway. So there is no need to switch to the new CA step by step. Issue a certificate from it
+  // right away.
   if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
     return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
   }
@@ -167,9 +167,9 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
 }
 
 /**
- * Waits until the voters have loaded the current certificates. This matters if both Secrets were
- * lost and recreated: a voter that restarted with the new certificate couldn't connect to voters
- * that still use the old one.
+ * Waits until the voters have loaded the current certificates. This matters if the Secrets with the
+ * CA and with the members' certificate were both lost and recreated. A voter that restarted with
+ * the new certificate couldn't connect to voters that still use the old one.
  */
 export const awaitCertificates: Rule = ({ observed }) =>
   waitFor(

@@ -44,9 +44,10 @@ export const markMoves: Rule = ({ observed }) => {
   for (const claim of observed.claims) {
     const isDue = claimsOf(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
     if (!isDue || isMoving(observed, claim)) continue
-    // Add to the classes in the annotation instead of replacing them. The user may change the class
-    // again while PVCs are being replaced, and then change it back to the class in the claim
-    // templates. This rule wouldn't run then, so the earlier entry must still be there.
+    // Keep the classes that are already in the annotation, and append the new ones. Suppose the
+    // user changes the class from A to B, then to C while the PVCs are being replaced, and then
+    // back to B. If the claim templates still say B at that point, this rule doesn't run again. So
+    // B must still be in the annotation.
     const marks = [claim.annotations?.[Annotation.movesTo] ?? [], wantedClasses(observed)].flat()
     const message = `claim ${claim.name} will be replaced: the StorageClass has changed`
     const step = annotating(claim, { [Annotation.movesTo]: marks.join(' ') }, message)

@@ -20,9 +20,9 @@ export function isFresh({ cluster, nowMs }: Observed, { changedMs }: ObservedPod
 }
 
 /**
- * Returns how long the canary has been ready. The canary is the first pod with a new template. If
- * the clock of its node is too far ahead, the pod's timestamps are useless. This function then
- * returns the time since the rolling update began, which slightly overestimates the real value.
+ * Returns how long the canary has been ready. The canary is the first pod that gets a new template.
+ * The pod's timestamps are useless if the clock of its node is too far ahead. In that case, this
+ * function returns the time since the rolling update began, which is slightly too long.
  */
 export function canaryMs(observed: Observed, { changedMs }: ObservedPod): number {
   const { nowMs } = observed

@@ -422,9 +422,11 @@ export function findings(
   if (failure !== undefined) {
     found.set('Ready', no(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
-    // Normally the step's error replaces the message of the condition Degraded. In two cases it is
-    // appended to an existing problem instead. A skipped step may keep failing for a long time, so
-    // its error must not hide other problems. And a split of the ensemble is always reported first.
+    // Normally the step's error replaces the message of the condition Degraded. In two cases, the
+    // error is appended to the existing message instead:
+    // - The step was skipped. It may keep failing for a long time, so its error must not hide other
+    //   problems.
+    // - The ensemble has split in two. That is always reported first.
     const isSecondary = failure.isSkipped === true || observed.split !== undefined
     const other = isSecondary ? found.get('Degraded') : undefined
     found.set(

@@ -138,8 +138,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
     return wait('SetDeleting', `StatefulSet ${set.name} is being deleted`)
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
   // If the cluster was stopped, the StatefulSet has zero replicas. In that case, also use
-  // `firstReplicas`, which counts the voters' disks. `known` isn't enough, because it may come from
-  // a stored list of servers that lacks the voter that joined last.
+  // `firstReplicas`, which counts the voters' disks. `known` alone may be too low, because without
+  // a leader it comes from the list of servers in the ConfigMap. The newest voter may be missing
+  // from that list.
   const replicas =
     set === undefined
       ? firstReplicas(observed)
@@ -166,9 +167,9 @@ export const voterSet: Rule = ({ observed, desired }) => {
 
 /**
  * Returns the number of replicas for a new StatefulSet. If disks or pods already exist, the result
- * is the number of voters that the ensemble had before, regardless of the spec. If pods exist, the
- * voters in the ensemble's configuration are counted too. A voter whose pod and disk are both
- * missing appears only in that configuration.
+ * is the number of voters that the ensemble had before, regardless of the spec. That number is
+ * derived from the disks and pods. But a voter may have lost both, so if any pod exists, the voters
+ * in the ensemble's configuration are counted too.
  */
 function firstReplicas(observed: Observed): number {
   const pods = voterPods(observed)
@@ -184,8 +185,9 @@ function firstReplicas(observed: Observed): number {
 
 /**
  * Returns the ordinals of the voters whose pods must exist, even if a user has scaled the
- * StatefulSet down. When there is no leader to ask, the voters come from a stored list of servers.
- * That list may name voters that never started. Such voters have no disk, and are left out.
+ * StatefulSet down. When there is no leader to ask, the voters come from the list of servers in the
+ * ensemble's ConfigMap. That list may name voters that never started. Such voters have no disk, and
+ * are left out.
  */
 function knownOrdinals(observed: Observed): readonly number[] {
   const ordinals = votingOrdinals(observed)
@@ -207,8 +209,8 @@ function votingOrdinals(observed: Observed): readonly number[] {
 
 /**
  * Waits for the first quorum, and then marks the ensemble as created. Until then, the operator may
- * discard the ensemble and start over, because no client has had access. The operator waits for all
- * voters, although a majority could elect a leader. If it didn't, a voter that missed the first
+ * discard the ensemble and start over, because no client has had access. A majority would be enough
+ * to elect a leader, but the operator waits for all voters. Otherwise a voter that missed the first
  * start would later have to join like a new member.
  */
 export const firstQuorum: Rule = ({ observed }) => {
@@ -247,8 +249,8 @@ export const firstQuorum: Rule = ({ observed }) => {
 }
 
 /**
- * Returns the known voters that aren't serving and that the spec no longer includes, because
- * `spec.voters` is too low for their ids. These voters are assumed to have never started.
+ * Returns the voters that are assumed to have never started. These are the voters that aren't
+ * serving, and whose ids lie beyond the number of voters in `spec.voters`.
  */
 function neverStarted(observed: Observed): ReadonlySet<PeerId> {
   const serving = voterPods(observed).filter(pod => pod.answer?.isServing === true)

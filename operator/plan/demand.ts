@@ -114,9 +114,11 @@ export interface Demand {
 
 /**
  * Returns the mean load of the busiest StatefulSet, or undefined if no member reports its load. A
- * mean over all members could hide that the voters are saturated. Every member gets about the same
- * number of clients, but voters may have a lower CPU limit than observers. If most of a member's
- * requests come from one client, its utilization counts as at most `hotPercent`.
+ * mean over all members could hide that the voters are saturated. That is because every member gets
+ * about the same number of clients, but voters may have a lower CPU limit than observers.
+ *
+ * If most of a member's requests come from one client, that member's utilization is capped at
+ * `hotPercent`.
  */
 export function demandOf(
   all: readonly ObservedPod[],

@@ -40,8 +40,8 @@ export function spaceShortage(
 }
 
 /**
- * Reports a joining member that lacks disk space. This rule runs after the rules that could solve
- * the shortage by resizing a volume or restarting a member.
+ * Reports that a member is too short of disk space to become a voter. This rule runs after the
+ * rules that could solve the shortage by resizing a volume or restarting a member.
  */
 export const reportLittleRoom: Rule = ({ observed }) => {
   const joiner = joinerOf(observed)

@@ -15,8 +15,9 @@ import type { PodShed } from './steps.ts'
 export interface Drain {
   readonly status: DrainStatus
   /**
-   * The requests that tell members to close some of their connections now. If these requests use up
-   * one of the drain's rounds, `status.roundsLeft` already reflects that.
+   * The requests to send now, which tell observers to close some of their client connections. A
+   * drain closes the connections in several rounds. If these requests count as a round,
+   * `status.roundsLeft` has already been reduced.
    */
   readonly sheds?: readonly PodShed[]
   readonly isActive?: boolean
@@ -36,7 +37,10 @@ const ROUND_CONNECTIONS_MIN = 10
  * ready again by itself.
  */
 const UNREADY_SECONDS = 30
-/** After this time, clients are moved even if Kubernetes still reports the pod as ready. */
+/**
+ * A drain starts to move an observer's clients when Kubernetes reports the pod as unready. If that
+ * hasn't happened after this time, the drain starts anyway.
+ */
 const UNREADY_WAIT_MS = 45_000
 
 /** The pods that the pool's spec no longer asks for. */

@@ -34,9 +34,9 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
   return {
-    // Replace the spec's client TLS settings with the settings that pods can use now. Those differ
-    // from the spec while a TLS Secret is missing. As a result, all Kubernetes objects for clients,
-    // including Services, are built from the usable settings.
+    // While a TLS Secret is missing, pods can't use the spec's client TLS settings. So put the
+    // settings that they can use now into the spec. That way, the Services and all other objects
+    // for clients match the pods.
     cluster: { ...cluster, spec: { ...spec, ...(clients && { tls: { ...tls, clients } }) } },
     pools: poolsWithIds(observed),
     settings,
@@ -49,8 +49,8 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
   const held = heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
-    // Members get no permission to start with an empty disk while the ensemble is being restored.
-    // During a restore, an empty disk means that the voter has lost its data.
+    // Only the members of a brand-new ensemble may start with an empty disk. During a restore, for
+    // example, an empty disk means that the voter has lost its data.
     firstStartUntil:
       isInitialized(observed) || isRestoring(observed) || observed.migration !== undefined
         ? undefined
@@ -87,10 +87,10 @@ function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
 
 /**
  * Returns the disks that already existed when this ZkCluster was created, as a map from member id
- * to PVC uid. If these disks are copies of another cluster's disks, their members form a new
- * ensemble that is separate from the original (node/config/pod.ts). Disks that appear later are
- * left out, because the new ensemble exists by then and their members must not form yet another
- * one.
+ * to PVC uid. These disks may be copies of another cluster's disks. Members that start on such
+ * copies form a new ensemble, separate from the original (node/config/pod.ts). Disks that appear
+ * later are left out, because their members must join that new ensemble instead of forming yet
+ * another one.
  */
 function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
   const isFirst = !hasOwnStartList(observed)
@@ -123,8 +123,8 @@ function firstStartUntil(observed: Observed): number {
 
 /**
  * Prevents a downgrade. If every voter runs a newer version than the spec asks for, returns the
- * image that the voters keep instead. Going back is therefore allowed in the middle of an upgrade,
- * when some voters still run the old version. If the voters run several newer images, the oldest of
+ * image that the voters keep instead. If some voters don't, as in the middle of an upgrade, the
+ * user may still go back to the old version. If the voters run several newer images, the oldest of
  * them is returned, so that a cancelled upgrade doesn't continue.
  */
 function heldImage(observed: Observed, settings: OperatorSettings): string | undefined {
@@ -142,19 +142,19 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
   const isNewer = (image: string | undefined): image is string =>
     image !== undefined && isOlder(wanted, image)
   if (!running.every(isNewer)) return undefined
-  // Also consider the image in the pod template. An earlier reconciliation may have put that image
-  // there to prevent a downgrade. The member that runs it may have no pod right now, so `running`
-  // may not include it.
+  // Also consider the image in the pod template, which an earlier reconciliation may have chosen to
+  // prevent a downgrade. That image is missing from `running` if the only member that uses it has
+  // no pod right now.
   return [template, ...running]
     .filter(isNewer)
     .reduce((oldest, image) => (isOlder(image, oldest) ? image : oldest))
 }
 
 /**
- * Returns the `server.N` lines that a new member starts with. The lines come from the committed
- * configuration if that is known. Otherwise the lines that are already in the ConfigMap are kept,
- * because a member may have started with them. For a new ensemble, the lines name its initial
- * voters.
+ * Returns the `server.N` lines that a new member starts with. They come from the committed
+ * configuration if the operator knows it. Otherwise the lines in the ConfigMap stay as they are,
+ * because a member may already have started with them. For a new ensemble, the lines list its
+ * initial voters.
  */
 function startList(observed: Observed, settings: OperatorSettings): string {
   const { committed, cluster } = observed
@@ -166,8 +166,8 @@ function startList(observed: Observed, settings: OperatorSettings): string {
   const domain = memberDomain({ cluster, settings })
   if (observed.startList !== undefined && mayHaveStarted) {
     if (hasOwnStartList(observed)) return observed.startList
-    // The stored server list was copied from another cluster. Replace that cluster's domain in the
-    // host names with our own.
+    // The ConfigMap with the server list was copied from another cluster. In the host names,
+    // replace that cluster's domain with our own.
     const hosts = new RegExp(`\\.${names.headless(cluster.meta.name)}\\.[^:]+`, 'g')
     const lines = observed.startList.replace(hosts, `.${domain}`).split('\n')
     // If the original cluster was being migrated, its list also names members of the old ensemble.

@@ -95,10 +95,10 @@ export function servingLeader(observed: Observed): Leader | undefined {
 }
 
 /**
- * Returns how many voters are in sync with the leader. During a migration, the leader may be an old
- * member, which may not allow `mntr`. For such a leader, this function counts the voters that
- * report the role `follower`. That is enough, because the old leader does its own check of its
- * followers before it accepts a reconfiguration.
+ * Returns how many voters are in sync with the leader. During a migration, the leader may belong to
+ * the old ensemble, and may not answer `mntr`. In that case, this function counts the voters that
+ * report the role `follower`. That estimate is good enough, because the old leader checks its
+ * followers itself before it accepts a reconfiguration.
  */
 export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
   if (old === undefined) return answer.leader?.syncedFollowers

@@ -13,8 +13,8 @@ import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './wor
 
 /**
  * Makes a new pod a voter once it has all transactions. The pod starts as an observer, so that it
- * can't form a quorum of its own. Before the reconfiguration, its PersistentVolumeClaims are marked
- * as initialized. Without that mark, the new voter would look as if it had lost its disk.
+ * can't form a quorum of its own. Before the reconfiguration, the operator marks the pod's PVCs as
+ * initialized. It would otherwise take the new voter for one that has lost its disk.
  */
 export const join: Rule = ({ observed, desired, gate }) => {
   const joiner = joinerOf(observed)
@@ -59,8 +59,9 @@ function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): s
 }
 
 /**
- * Returns a count from the leader's answer. If the given member is an observer, it is the number of
- * synchronised observers. Otherwise it is the number of synchronised non-voting followers.
+ * Returns how many synchronised members of the same kind as the given member the leader reports.
+ * For an observer, these are the observers. For any other member, they are the non-voting
+ * followers.
  */
 function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): number {
   if (leader === undefined) return 0

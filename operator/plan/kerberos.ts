@@ -34,8 +34,8 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   const isHeld = !isNew && missingSecret(observed, keytabSecrets(spec)) !== undefined
   const wanted = isHeld ? setups[0]?.kerberos : spec
   const principal = (isNew ? wanted : used)?.members?.principal ?? wanted?.members?.principal
-  // To change their principal, the members first turn off Kerberos for their connections to each
-  // other. They keep the old keytab until Kerberos is off.
+  // A change of the members' principal starts by turning off Kerberos between the members. They
+  // keep the old keytab until Kerberos is off.
   const isKept = wanted?.members?.principal === principal
   const rank = rankAfter(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
   const stage = KERBEROS_STAGES[rank - 1]

@@ -43,9 +43,10 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
   const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
-  // If pods already use a Secret, prefer it to the one in the spec. There are two reasons. During a
-  // switch back to plaintext, the spec names no Secret. And if the spec names a different Secret,
-  // the members' current certificates may not be signed by the CAs in that Secret.
+  // If pods already use a TLS Secret, prefer it to the one in the spec. During a switch back to
+  // plaintext, the spec names no Secret, although pods still need one. And if the spec names a
+  // different Secret, pods with that Secret might not trust the certificates of the running
+  // members.
   const used = seen.find(each => each !== undefined)?.secretName
   const secretName = isNew ? (members?.secretName ?? used) : (used ?? members?.secretName)
   if (secretName === undefined) return undefined
@@ -56,7 +57,8 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
 
 /**
  * Returns the settings of all pod templates and pods that new pods must be compatible with.
- * Terminating pods are left out. A recreated cluster may still have many of those.
+ * Terminating pods are left out, because a recreated cluster may still have many that belonged to
+ * the deleted cluster.
  */
 export function setupsInUse(observed: Observed): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
@@ -71,8 +73,8 @@ export function isNewEnsemble(observed: Observed): boolean {
 }
 
 /**
- * Returns the stage that new pods get while the members switch step by step to the stage `goal`.
- * This function serves both the switch to TLS and the switch to Kerberos between members.
+ * Returns the stage for new pods during a gradual switch to or from TLS or Kerberos between
+ * members. `goal` is the stage at which the switch ends.
  */
 export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, goal: Rank): Rank {
   if (isNewEnsemble(observed) || isAlone(observed)) return goal
@@ -103,8 +105,9 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
 
 /**
  * Returns the stage at which the switch to or from TLS should end. If the TLS Secret is missing,
- * members keep what they use now, whether plaintext or TLS. `secretName` is the Secret in use. If
- * the spec names a different one, members first return to plaintext.
+ * members keep what they use now, whether plaintext or TLS. `secretName` names the Secret that
+ * members use now. If the spec names a different Secret, members must return to plaintext before
+ * they can use the new one.
  */
 function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
   const members = wantedTls(observed)
@@ -146,8 +149,8 @@ export const reportOldObservers: Rule = ({ observed, desired }) => {
 /**
  * Returns a step that reports orphaned observers if they hold up a switch to or from TLS or
  * Kerberos. Observers are orphaned if their StatefulSet exists but their ZkObservers object was
- * deleted. Returns undefined if new pods already get the last stage of the switch, or if all
- * orphaned observers are at the same stage as new pods.
+ * deleted. They hold up the switch if it isn't finished, and they are at a different stage than new
+ * pods. Otherwise the result is undefined.
  */
 export function waitForOldObservers(
   observed: Observed,

@@ -48,10 +48,10 @@ export const beginMove: Rule = ({ observed, gate }) => {
 }
 
 /**
- * Replaces the PVCs and the pod of a member that has left the configuration. The member may start
- * when only one of its two volumes has been replaced, so the PVC for transaction logs is deleted
- * first. A member that finds a new log volume erases its data volume too. A member that found only
- * a new data volume would keep its old transaction logs.
+ * Replaces the PVCs and the pod of a member that has left the configuration. The PVC for
+ * transaction logs is deleted first, because the member may start when only one of its two volumes
+ * has been replaced. With only a new log volume, the member erases its data volume too, and so
+ * starts empty. With only a new data volume, it would keep its old transaction logs.
  */
 export const finishMove: Rule = ({ observed, gate }) => {
   if (!gate.isSettled) return undefined

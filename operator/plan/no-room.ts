@@ -29,8 +29,8 @@ export function waitingForRoom(observed: Observed, set: string): readonly string
   const length = observed.sets.get(set)?.replicas ?? 0
   const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
   const isWaiting = (name: string): boolean => shortageIn(problemOf(observed, name)) !== undefined
-  // The StatefulSet controller stops creating pods at the first one that is refused. Missing pods
-  // with higher ordinals therefore have no event of their own, but they count as waiting too.
+  // The StatefulSet controller stops creating pods as soon as Kubernetes refuses one. So no error
+  // is reported for the missing pods with higher ordinals, but they are waiting too.
   const missing = all.filter(name => !observed.pods.some(pod => pod.name === name))
   const refused = missing.filter((_, i) => missing.slice(0, i).some(isWaiting))
   return all.filter(name => isWaiting(name) || refused.includes(name))

@@ -47,8 +47,8 @@ export const autoscale: Rule = ({ observed }) => {
 
 /**
  * Applies the StatefulSets of the observer pools. Observers belong to no quorum, so they start and
- * stop without waiting for other members. All pools are applied in one step, so that if Kubernetes
- * refuses one pool's change, the other pools aren't blocked.
+ * stop without waiting for other members. A single step applies all pools. With one step per pool,
+ * a change that Kubernetes refuses would block the other pools.
  */
 export const pools: Rule = ({ observed, desired }) => {
   const all: Manifest[] = []
@@ -92,8 +92,8 @@ const TRANSFER_BYTES: number = 64 * 2 ** 20
  */
 function allowedStarts(observed: Observed, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
-  // If the leader doesn't answer, assume that it is busy. The size of the tree may still be known
-  // then, because followers report it too.
+  // If the leader doesn't answer, assume that it is busy. Take the size of the tree from any member
+  // that answers, because followers report it too.
   const isBusy = (load?.utilizationPercent ?? 100) >= BUSY_LEADER_PERCENT
   const treeBytes = Math.max(1, ...observed.pods.map(pod => pod.answer?.load?.treeBytes ?? 0))
   if (!isBusy) return Number.POSITIVE_INFINITY
@@ -125,8 +125,8 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
 }
 
 /**
- * Updates the observers in the ensemble's configuration. One reconfig removes all observers that
- * are leaving, and a second one adds all that are joining.
+ * Updates the observers in the ensemble's configuration. It first removes all leaving observers
+ * with one reconfig, and then adds all joining observers with a second reconfig.
  */
 export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
   if (!gate.isSettled) return undefined
@@ -157,9 +157,9 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
     // belongs to an observer pool. In that case, no pool gets that range.
     .filter(member => !isOfVoterSet(observed, member.id))
     .filter(member => {
-      // Keep the observer in the configuration while its pod runs an outdated template. The pool
-      // may have had `membership: Dynamic` when the pod started. Such a pod would become a follower
-      // if the configuration no longer listed it.
+      // Keep the observer in the configuration while its pod runs an outdated template. The pod may
+      // have started when its pool still had `membership: Dynamic`. With that setting, a member
+      // becomes a follower if the configuration no longer lists it.
       const pod = observed.pods.find(each => each.id === member.id)
       return pod === undefined || !isStale(observed, pod)
     })

@@ -17,9 +17,9 @@ const EARLY_0_2 = '0.1.99'
 type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
 
 /**
- * Maps each version of the members' image to a function that reads the spec fields that were new in
- * that version. The archiver runs the same image, so its fields are listed too. Fields that only
- * affect Kubernetes objects don't belong here.
+ * Lists the spec fields that each version of the members' image has introduced. Each entry is a
+ * function that reads the values of those fields. The archiver runs the same image, so its fields
+ * are listed too. Fields that only affect Kubernetes objects don't belong here.
  */
 const NEEDS: Readonly<Record<string, Fields>> = {
   [EARLY_0_2]: ({ cluster: { spec }, migration }) => ({

@@ -52,8 +52,8 @@ export const passwordUnknown: Rule = ({ observed }) => {
 
 function unknownPasswordReason(observed: Observed): string | undefined {
   const leader = servingLeader(observed)
-  // The leader of a migration's old ensemble doesn't need this password, because the operator logs
-  // in to it with separate credentials.
+  // During a migration, the leader may be a member of the old ensemble. It doesn't need the
+  // operator's password, because the operator logs in to it with separate credentials.
   if (leader === undefined || leader.old !== undefined) return undefined
   if (leader.credentialsUid === observed.credentialsUid) return undefined
   const until = 'refuses reconfigurations until it restarts (delete its pod)'

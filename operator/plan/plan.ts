@@ -66,9 +66,10 @@ import {
 
 interface Options {
   /**
-   * Returns true if later rules may run in case the API server refuses this rule's step. Without
-   * this option, a refusal blocks all later rules for as long as it lasts. That can be until the
-   * spec changes, for example if a storage class can't expand volumes or a port is taken.
+   * Returns true if the planner should skip this rule when the API server refuses the rule's step.
+   * Without this option, no later rule runs until the API server accepts the step. That may not
+   * happen until the user changes the spec, for example if a storage class can't expand volumes or
+   * a port is taken.
    */
   readonly skippable?: (observed: Observed) => boolean
 }

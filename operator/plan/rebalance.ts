@@ -1,8 +1,8 @@
 /**
- * Implements `spec.rebalanceClients`. After each change of the pods, the operator spreads the
- * clients evenly over the members, one time only. Rebalancing runs independently of the operator's
- * other steps, so it delays neither a repair nor the condition Ready. Its only state is
- * `status.rebalance`.
+ * Implements `spec.rebalanceClients`. Whenever the pods have changed, the operator makes one pass
+ * to spread the clients evenly over the members. Rebalancing runs independently of the operator's
+ * other steps, so it delays neither repairs nor the cluster's Ready condition. All of its state is
+ * in `status.rebalance`.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -21,8 +21,8 @@ import { isStale, voterPods } from './world.ts'
 export interface Rebalancing {
   readonly status: RebalanceStatus
   /**
-   * The requests that tell members to close connections in this round of rebalancing. The round
-   * counter in `status` already includes this round.
+   * The requests that tell members to close connections in the current round of rebalancing. This
+   * round is already counted in `status`.
    */
   readonly sheds?: readonly PodShed[]
   /** True if the operator should count the connections again soon. */
@@ -51,8 +51,8 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
   // Rebalance even if the operator is still waiting for some observers, as long as it has nothing
-  // else to do. Otherwise one observer that can't start would keep clients from ever moving to the
-  // observers that have started.
+  // else to do. Otherwise a single observer that can't start would block rebalancing forever, and
+  // no clients would move to the other observers.
   const isQuiet =
     plan.step.step === 'settled' || ['observersReady', 'reportHeldObservers'].includes(plan.rule)
   const isSettled =
@@ -65,9 +65,9 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
 }
 
 /**
- * Checks whether the ensemble seems unstable only because it is overloaded, so that a voter lags
- * behind the leader. Rebalancing isn't postponed in that case, because that is exactly when clients
- * must move.
+ * Checks whether the ensemble seems unstable only because overload makes a voter lag behind the
+ * leader. Rebalancing normally waits for a stable ensemble. It doesn't wait in this case, because
+ * an overload is exactly when clients must move.
  */
 function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
   return (

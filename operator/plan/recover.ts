@@ -1,11 +1,11 @@
 /**
- * When the members can't tell whose data is right, an administrator chooses with `spec.recover`.
+ * Carries out `spec.recover`. With that field, an administrator chooses whose data to keep when the
+ * members can't decide.
  *
- * That field must contain a token from the status. The token is a hash of the state of the disks,
- * so the operator never acts on a decision that was made about a different state. A recovery gives
- * the chosen member a new identity, which changes the token, and `spec.recover` then no longer
- * matches. The operator therefore needs no record of past recoveries, and can safely crash at any
- * time.
+ * The field must contain a token from the status. The token is a hash of the state of the disks, so
+ * the operator never acts on a decision that was made about a different state. A recovery gives the
+ * chosen member a new ensemble id, which changes the token. `spec.recover` then no longer matches.
+ * The operator therefore needs no record of past recoveries, and can safely crash at any time.
  */
 
 import { defined } from '../../lib/base/defined.ts'
@@ -43,8 +43,8 @@ export const recover: Rule = ({ observed }) => {
   if (asked === undefined || all.length === 0 || asked.token !== tokenOf(observed)) return undefined
   const named = all.find(pod => pod.name === asked.member)
   if (named === undefined) return undefined
-  // If the member in `spec.recover` is serving, recover from its leader instead, because a follower
-  // may lack the newest acknowledged writes.
+  // If the member that `spec.recover` names is serving, use the data of its leader instead. A
+  // follower may lack the newest acknowledged writes.
   const member = isServing(named)
     ? all.find(pod => pod.answer?.role === 'leader' && hasSameHistory(pod, named))
     : named
@@ -56,9 +56,9 @@ export const recover: Rule = ({ observed }) => {
 }
 
 /**
- * Returns the voters that remain after a recovery, or undefined if the voters don't change. Only
- * voters that are running and have data keep their vote, so that a quorum exists at once. The other
- * members rejoin later, one by one.
+ * Returns the voters that remain after a recovery, or undefined if the voters don't change. A voter
+ * remains only if it is running and has data. That way, the recovered ensemble has a quorum at
+ * once. The other members rejoin later, one by one.
  */
 function votersAfter(member: Candidate, all: readonly Candidate[]): readonly PeerId[] | undefined {
   const { voters } = member.disk
@@ -126,11 +126,15 @@ export function neededDecision(observed: Observed): Decision | undefined {
   return { reason: 'HistoriesDiffer', message: `${what}; ${choiceText(observed)}` }
 }
 
-/** Names the voters that have lost their disks, if the remaining voters aren't a quorum. */
+/**
+ * Returns a message that names the voters that have lost their disks. Returns undefined if the
+ * remaining voters are still a quorum.
+ */
 function lostQuorum(observed: Observed): string | undefined {
   if (!hasClaims(observed)) return undefined
-  // After a recovery, take the list of voters from the recovered member's disk. The list in the
-  // ConfigMap still names the former voters, and is updated only once a leader serves.
+  // After a recovery, take the list of voters from the disk of the member whose data was chosen.
+  // The list in the ConfigMap still names the former voters. It isn't updated until a leader is
+  // serving.
   const [recovered] = candidates(observed)
     .filter(({ disk }) => disk.epochRecovered > 0)
     .toSorted((a, b) => b.disk.epochRecovered - a.disk.epochRecovered)
@@ -159,9 +163,9 @@ function choiceText(observed: Observed): string {
 }
 
 /**
- * Whether two members have the same transaction history. The zxids of serving members aren't
- * compared. Unless the ensemble has split, those zxids differ only because of writes that are still
- * in flight.
+ * Checks whether two members have the same transaction history. If both are serving, their zxids
+ * aren't compared. Within one ensemble, such zxids differ only because of writes that are still in
+ * flight.
  */
 function hasSameHistory(a: Candidate, b: Candidate): boolean {
   return historyOf(a) === historyOf(b)
@@ -225,11 +229,11 @@ function candidates(observed: Observed): readonly Candidate[] {
  * Computes the token for `spec.recover`. Writes to a serving ensemble don't change the token. The
  * token starts with a letter, so that YAML doesn't read it as a number.
  *
- * An old `spec.recover` must never trigger a second recovery. A hash of the disks can't prevent
- * that: if absent members come back, serve for a while and leave again, the remaining disks may
- * look the same as before. So the token ends with the `metadata.generation` that the ZkCluster had
- * when the token first appeared in its status. Setting `spec.recover` raises the generation, so
- * every later token differs from the one that was used.
+ * An old `spec.recover` must never trigger a second recovery. A hash of the disks isn't enough to
+ * prevent that, because the disks may later look the same again. For example, absent members may
+ * come back, serve for a while, and leave again. So the token ends with the ZkCluster's
+ * `metadata.generation`, taken when the token first appears in the status. Setting `spec.recover`
+ * raises the generation, so every later token differs from the one that was used.
  */
 function tokenOf(observed: Observed): string {
   const { meta, status } = observed.cluster

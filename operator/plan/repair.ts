@@ -25,9 +25,9 @@ import {
 } from './world.ts'
 
 /**
- * Marks the PersistentVolumeClaims of a serving voter as initialized, in case the operator missed
- * that step when the voter joined. A voter that is serving must have its data, because a configured
- * voter never starts on an empty disk.
+ * Marks the PersistentVolumeClaims of a serving voter as holding data. The operator normally does
+ * that when the voter joins, but may have missed it. The mark is certain to be right, because a
+ * member that is configured as a voter never starts on an empty disk.
  */
 export const markServing: Rule = ({ observed }) => {
   if (!hasClaims(observed)) return undefined
@@ -116,8 +116,9 @@ export function deletedClaims(observed: Observed): string | undefined {
 }
 
 /**
- * Reports PersistentVolumeClaims that were deleted but are still in use. This rule runs after the
- * rolling restart, because restarting an affected voter gives it a new disk anyway.
+ * Reports PersistentVolumeClaims that were deleted but are still in use. This rule runs only if no
+ * rolling restart is pending. A rolling restart solves the problem anyway, because an affected
+ * voter gets a new disk when it restarts.
  */
 export const reportDeletedClaims: Rule = ({ observed }) => {
   const deleted = deletedClaims(observed)
@@ -132,9 +133,9 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
  * Restarts a broken pod that has an outdated template, without waiting for the rolling restart to
  * reach it. The pod isn't serving anyway, and the newer template may repair it.
  *
- * The rule does nothing if a pod with the newer template is broken too, or if a pod is missing,
- * because the newer template then isn't known to work. The rule must run before `lostDisk`, which
- * would otherwise wait for the broken pod to become healthy.
+ * The rule does nothing unless the newer template seems to work. So it doesn't act while a pod is
+ * missing, or while a pod with the newer template is broken too. The rule must run before the rule
+ * `lostDisk`, which would otherwise wait for the broken pod to become healthy.
  */
 export const restartUnreadyFirst: Rule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined

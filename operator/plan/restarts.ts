@@ -22,8 +22,8 @@ export function restartAsked(observed: Observed): string | undefined {
 /** When `kubectl rollout restart` was last run for each StatefulSet. */
 export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
-  // Process the StatefulSets after the pods. If either of two values isn't a valid time, `later`
-  // picks the one processed last, and that should be the StatefulSet's value.
+  // Put the pods first and the StatefulSets last. If `later` can't parse one of its two times, it
+  // returns the second one. In that case, the StatefulSet's value should win.
   const pods = observed.pods.map(({ set, restartedAt }) => ({ name: set, restartedAt }))
   for (const { name, restartedAt } of [...pods, ...observed.sets.values()]) {
     const latest = later(restarts.get(name), restartedAt)

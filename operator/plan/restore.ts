@@ -4,9 +4,9 @@ import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
 
 /**
  * Creates the first voter's PersistentVolumeClaims from the VolumeSnapshot. This happens once,
- * before any other object is created. The StatefulSet's claim templates don't name the snapshot. So
- * if a disk is lost later, its replacement is empty, and the member never votes with the snapshot's
- * old data.
+ * before any other object is created. The StatefulSet's claim templates deliberately don't name the
+ * snapshot. If they did, a PVC that is lost later would be recreated from the snapshot, and its
+ * member would vote with outdated data.
  */
 export const restore: Rule = ({ observed, desired }) => {
   const { cluster, claims } = observed

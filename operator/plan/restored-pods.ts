@@ -9,8 +9,9 @@ import { listed, type Rule, voterPods, wait } from './world.ts'
 export const awaitRestoredVoters: Rule = ({ observed }) => awaitRestore(voterPods(observed))
 
 /**
- * Waits for all pods that are being restored, including observers. This rule runs after the repair
- * rules, so an observer that is being restored delays restarts, but not the repair of a voter.
+ * Waits for all pods that are being restored, including observers. This rule runs after the rules
+ * that repair voters, so an observer's restore never delays such a repair. It does delay ordinary
+ * restarts.
  */
 export const awaitRestoredPods: Rule = ({ observed }) => awaitRestore(observed.pods)
 

@@ -50,8 +50,9 @@ export const roll: Rule = ({ observed, gate }) => {
  */
 function canaryOf(observed: Observed): Step | undefined {
   const { canarySeconds } = observed.cluster.spec.update
-  // A value of 0 turns the wait off. The comparison below isn't enough for that, because `canaryMs`
-  // is negative if the Kubernetes node's clock is slightly ahead.
+  // A value of 0 turns the wait off. This needs its own check, because the canary's measured age
+  // (`canaryMs`) is negative if its Kubernetes node's clock is slightly ahead. The comparison below
+  // would then still wait.
   if (canarySeconds === 0) return undefined
   const [first, ...others] = voterPods(observed).filter(pod => !isStale(observed, pod))
   if (first === undefined || others.length > 0) return undefined
@@ -60,8 +61,9 @@ function canaryOf(observed: Observed): Step | undefined {
 }
 
 /**
- * Waits until the StatefulSet controller has processed the new pod template. Until then, the rule
- * `roll` can't tell which pods are outdated. `roll` runs before this rule.
+ * Waits until the StatefulSet controller has processed the new pod template. Until then, the
+ * operator can't tell which pods are outdated. This rule runs after the rule `roll`, which restarts
+ * the outdated pods.
  */
 export const awaitTemplate: Rule = ({ observed }) => {
   const message = unseenTemplate(observed)
@@ -147,9 +149,9 @@ function rollObservers(observed: Observed): Step | undefined {
     }
     const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
     const found = observed.sets.get(set)
-    // If some observers are already waiting for room on a node or in a quota, restart a pod only if
-    // its replacement needs no more resources than the old pod frees. A larger pod wouldn't start,
-    // and the pool would lose one observer after another.
+    // Some observers may already be waiting for room on a node or in a quota. In that case, restart
+    // a pod only if its replacement needs no more resources than the pod itself. A larger
+    // replacement wouldn't start, and the pool would lose one observer after another.
     const next =
       broken ??
       due.find(pod => waiting.length === 0 || fitsInPlaceOf(found?.footprint, pod.footprint))

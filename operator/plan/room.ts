@@ -37,9 +37,9 @@ import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world
  */
 const STEP_MS = 15_000
 /**
- * The pause before the next pod is stopped, if the previous pod is still stopping. Otherwise
- * STEP_MS applies. If no pod is left to stop, the operator also waits this long before it gives up
- * making room for the voter.
+ * How long the operator waits for a stopping pod to go away before it stops the next pod anyway. If
+ * no pod is left to stop, the operator also waits this long before it gives up making room for the
+ * voter.
  */
 const PATIENCE_MS = 60_000
 /**
@@ -90,12 +90,12 @@ export function roomLimit(observed: Observed, workload: string): number {
 
 /**
  * Returns the size beyond which an observer pool must not grow, or undefined if there is no such
- * limit. The limit applies while a voter still waits for capacity after an attempt to make room for
- * it has failed.
+ * limit. The limit applies if an attempt to make room for a voter has failed, and the voter is
+ * still waiting for capacity.
  *
- * It affects only a pool that is below its minimum size (`fixedReplicas`). The operator never stops
- * the observers that make up this minimum. So if such an observer started and took the capacity
- * that the voter needs, the voter would never get it.
+ * Only a pool that is below its minimum size (`fixedReplicas`) gets this limit. If such a pool
+ * grew, its new observer could take the capacity that the voter needs. The voter would never get
+ * that capacity back, because the operator never shrinks a pool below its minimum size.
  */
 function heldReplicas(observed: Observed, workload: string): number | undefined {
   const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
@@ -239,8 +239,9 @@ function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolea
 }
 
 /**
- * Reports that the operator is making room for a voter. If only observers that belong to a pool's
- * minimum size are in the way, it reports which settings the user would have to lower.
+ * Reports that the operator is stopping other pods to free capacity for a voter. The operator never
+ * shrinks an observer pool below its minimum size. If that rule is what keeps the voter waiting,
+ * the report names the settings that the user would have to lower.
  */
 export const awaitRoom: Rule = ({ observed }) => {
   const voter = waitingVoters(observed).find(each => shortageIn(each.problem) !== undefined)

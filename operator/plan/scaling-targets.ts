@@ -57,9 +57,9 @@ function byUtilization(group: ClientGroup, pool: ZkObservers): Need | undefined 
   }
   const why = `utilization is ${Math.round(demand.percent)}%, and the target is ${target}%`
   const need = (replicas: number): Need => ({ target: 'utilization', replicas, why, demand })
-  // While a member restarts, its clients raise the load on the other members. So compute the total
-  // load as the load per member times the number of members that are serving. If the restarting
-  // member were counted too, the pool would seem to need another observer.
+  // The total load is the average load per member times the number of members. Count only the
+  // members that are serving. While a member restarts, its clients raise the average of the others.
+  // If it were counted too, the pool would seem to need another observer.
   const serving = group.pods.filter(pod => pod.isReady || pod.answer?.isServing === true).length
   const others = group.size - now
   if (exceeds(demand.percent, target)) {
@@ -93,9 +93,9 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
   if (target === undefined) return undefined
   const connections = connectionsOf(podsOf(group, pool))
   const why = `there are ${connections} connections, and the target is ${target} per observer`
-  // Return 0 replicas if one observer would be enough for the connections. The last observer always
-  // has some clients, so rounding up would never give 0, and the pool could never become empty.
-  // `minReplicas` decides whether the last observer stays.
+  // Return 0 instead of 1 if a single observer could handle the connections. A running observer
+  // always has some clients, so rounding up would never let the pool become empty. `minReplicas`
+  // then decides whether the last observer stays.
   return {
     target: 'connections',
     replicas: connections > target ? Math.ceil(connections / target) : 0,
@@ -106,8 +106,8 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): Need | undefin
 function byLatency(group: ClientGroup, pool: ZkObservers): Need | undefined {
   const { autoscaling, replicas: now } = pool.spec
   const limitMs = autoscaling?.readLatencyMs
-  // Only the latency of busy members counts. Older versions don't report their load, so those
-  // members are always treated as busy.
+  // Consider only busy members, because on other members, slow reads aren't caused by load. Members
+  // that run an older version don't report their load, so treat them as busy.
   const busy = podsOf(group, pool).filter(({ answer }) => {
     const load = answer?.load
     return load === undefined || load.utilizationPercent >= BUSY_PERCENT

@@ -1,8 +1,10 @@
 /**
- * Up to version 0.4.0, setting `placement.affinity` turned off the anti-affinity of
- * `separateNodes`. StatefulSets from those versions may therefore lack the anti-affinity. Adding it
- * restarts their members. If two voters share a node, there may then be no node on which one of
- * them can run. So the operator adds the anti-affinity only when that is safe and worth a restart.
+ * Decides when to add the anti-affinity of `separateNodes` to StatefulSets that lack it. They may
+ * lack it because, up to version 0.4.0, setting `placement.affinity` turned it off.
+ *
+ * Adding the anti-affinity restarts the members. If two voters share a node, one of them may then
+ * find no node to run on. So the operator adds the anti-affinity only when that is safe and worth a
+ * restart.
  */
 import { canonical, type Labels } from '../api/manifest.ts'
 import type { Placement } from '../api/types.ts'
@@ -43,12 +45,13 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
   const { affinity, separateNodes } = group.placement
   const set = observed.sets.get(group.set)
   const pods = observed.pods.filter(pod => pod.set === group.set)
-  // While a StatefulSet is being recreated, read its former affinity from one of its pods.
+  // The StatefulSet is missing while it is being recreated. In that case, read its former affinity
+  // from one of its pods.
   const present = set ?? pods[0]
   if (affinity === undefined || present?.affinity === undefined) return false
   if (separationIn(present.affinity, group.selector) !== 'Off') return false
-  // A preferred anti-affinity isn't worth a restart, so it is added only when the pods have to
-  // restart anyway.
+  // If the anti-affinity is only preferred rather than required, it isn't worth a restart. It is
+  // then added only when the pods have to restart anyway.
   if (separateNodes !== 'Required') {
     return present.image === image && canonical(present.affinity) === canonical(affinity)
   }

@@ -6,9 +6,9 @@ import type { Observed } from '../ports/observed.ts'
 import { voterSetOf } from './world.ts'
 
 /**
- * Lists the folders into which members have moved data that the ensemble doesn't serve. If a voter
- * doesn't answer, the folders that it last reported stay in the list, because they are still on its
- * disk.
+ * Lists the folders with set-aside data. That is data which a member has moved away because the
+ * ensemble doesn't serve it. If a voter doesn't answer, the folders that it last reported stay in
+ * the list, because they are still on its disk.
  */
 export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
   const set = voterSetOf(observed)

@@ -10,10 +10,9 @@ import { canStartAgain } from './tls-secrets.ts'
 import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
 
 /**
- * Cleans up after a voter has been removed. It marks the voter's disk as outdated and removes the
- * pod. It then deletes the PersistentVolumeClaim, unless the spec says to retain it. Without the
- * mark, a later member could start on a retained disk and use the outdated configuration on that
- * disk.
+ * Cleans up after a voter has been removed. It marks the voter's PVCs as outdated, and removes the
+ * pod. It then deletes the PVCs, unless the spec says to retain them. The mark keeps a later member
+ * from starting on a retained PVC with the outdated configuration that is stored there.
  */
 export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
   const { committed, cluster } = observed
@@ -81,8 +80,8 @@ export const shrinkDead: Rule = ({ observed }) => {
 }
 
 /**
- * Removes former voters that a recovery has turned into observers, if their ids are too high for
- * the number of voters in the spec.
+ * Removes former voters that a recovery has turned into observers, if the spec no longer asks for
+ * them. That is the case if their ids are higher than the id of the last voter in the spec.
  */
 export const removeDemoted: Rule = ({ observed, gate: open }) => {
   if (!open.isSettled) return undefined
@@ -105,9 +104,9 @@ export const shrink: Rule = world => {
       step: 'passLead',
       from: leader,
       to: successorOf(observed, leader)?.id,
-      // If the leadership transfer fails, restart the leader, but only if its pod can start again.
-      // The leader is still a voter at this point. So an ensemble of two voters can't elect a new
-      // leader until that pod is back.
+      // If the leadership transfer fails, restart the leader instead, but only if its pod can start
+      // again. The leader is still a voter at this point. If it is one of only two voters, no new
+      // leader can be elected until its pod is back.
       thenRestart: canStartAgain(world),
       message: `transferring leadership away from ${leader.name} before removing it`,
     }

@@ -146,10 +146,10 @@ function memberStatus(
     ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
-    // The lag can be computed only if the member and the leader report zxids of the same epoch.
-    // They don't after an election, because a follower reports the old epoch until the first write.
-    // A follower may also report a higher zxid than the leader, because the operator doesn't ask
-    // them at the same instant. That counts as a lag of 0.
+    // The lag can be computed only if the member's zxid and the leader's zxid have the same epoch.
+    // After an election the epochs differ, because a follower reports the old epoch until the first
+    // write. A follower's zxid may also be higher than the leader's, because the operator doesn't
+    // query both at the same instant. The lag is 0 in that case.
     ...(isSameEpoch ? { lag: Math.max(0, counterOf(lead.zxid) - counterOf(answer.zxid)) } : {}),
     version: answer.version,
   }

@@ -22,7 +22,10 @@ export interface PodRef {
   readonly isReady: boolean
 }
 
-/** A call of `shed_connections`. A reconciliation makes such calls in addition to its one step. */
+/**
+ * A `shed_connections` call, which makes a member close some client connections. A reconciliation
+ * normally makes just one change (a `Step`), but these calls don't count as that change.
+ */
 export interface PodShed extends ShedRequest {
   readonly pod: string
   readonly address: string
@@ -48,8 +51,8 @@ export interface CertificateChange {
   readonly secret: { readonly name: string; readonly resourceVersion?: string }
   readonly annotations?: Labels
   /**
-   * If set, a new key and certificate are created. If `member` is given, the certificate is one for
-   * the members. Otherwise it is a CA certificate.
+   * If set, a new key and certificate are created. The certificate is for the ensemble's members if
+   * `member` is given, and is a CA certificate otherwise.
    */
   readonly create?: {
     readonly fromMs: number
@@ -79,8 +82,8 @@ type Action =
     }
   | { readonly step: 'remove'; readonly object: OwnObject }
   /**
-   * Marks these PVCs as holding data of the ensemble. If `set` is given, that StatefulSet is marked
-   * too, to record that the ensemble exists.
+   * Marks these PVCs as holding the ensemble's data. If `set` names a StatefulSet, it gets the same
+   * mark, which records that the ensemble has been created.
    */
   | {
       readonly step: 'markInitialized'
@@ -88,10 +91,9 @@ type Action =
       readonly set: { readonly name: string; readonly uid: string } | undefined
     }
   /**
-   * Marks these PVCs as outdated, because their member has been removed from the ensemble.
-   * `version` is the version of a configuration without that member. Omit it if the member still
-   * follows the ensemble. The PVCs then stop counting as a voter's disk, but aren't marked as
-   * outdated.
+   * Marks these PVCs as no longer holding a voter's data. If their member has been removed from the
+   * ensemble, `version` is the version of a configuration without that member, and the PVCs are
+   * also marked as outdated. If the member still follows the ensemble, omit `version`.
    */
   | { readonly step: 'markLeft'; readonly claims: readonly ClaimRef[]; readonly version?: bigint }
   | {
@@ -127,8 +129,8 @@ type Action =
       readonly member: PodRef
       readonly voters: readonly PeerId[] | undefined
       /**
-       * The token that the member reported for the state of its disk. The member refuses the
-       * recovery if that state has changed since.
+       * A token that identifies the state of the member's disk, as the member last reported it. The
+       * member refuses the recovery if its disk has changed since that report.
        */
       readonly token: string | undefined
     }
@@ -157,13 +159,16 @@ type Action =
       readonly size: string
       readonly atMs: number
     }
-  /** Deletes a StatefulSet but not its pods. The next reconciliation applies it again. */
+  /**
+   * Deletes a StatefulSet but not its pods. The next reconciliation creates the StatefulSet again.
+   */
   | {
       readonly step: 'releasePods'
       readonly set: { readonly name: string; readonly uid: string }
       /**
-       * The StatefulSet's current manifest. It is applied before the deletion, to test whether the
-       * API server accepts it. If it doesn't, the StatefulSet couldn't be recreated either.
+       * The StatefulSet's current manifest. The operator applies it as a test before it deletes the
+       * StatefulSet. If the API server rejects the manifest, nothing is deleted, because the
+       * StatefulSet couldn't be created again.
        */
       readonly present: Manifest
     }

@@ -107,8 +107,8 @@ export const awaitSecrets: Rule = ({ observed, desired }) => {
 }
 
 /**
- * Checks whether a deleted pod would start again. The StatefulSet must be free of manual edits, and
- * all Secrets that the pod mounts must be usable.
+ * Checks whether a pod would start again if the operator deleted it. This requires that nobody has
+ * edited the voters' StatefulSet by hand, and that all Secrets that the pod mounts are usable.
  */
 export function canStartAgain({ observed, desired }: World): boolean {
   const isOwn = voterSetOf(observed)?.isEdited !== true

@@ -36,12 +36,14 @@ const LEAST_MORE_BYTES = 2 ** 20
 const STARTS_MS = 60_000
 
 /**
- * Expands the PersistentVolumeClaims. This rule doesn't wait for members to be ready. An expansion
- * doesn't stop a member, and a voter may be down precisely because its disk is full.
+ * Expands the PersistentVolumeClaims. This rule doesn't wait for members to be ready, because a
+ * voter may be down precisely because its disk is full. An expansion doesn't stop a member, so
+ * there is no risk to the quorum.
  *
  * The claims of unready members grow first, all at once. The other claims grow one at a time, so
- * that a failing storage driver affects only one of them. After one claim has failed to grow, the
- * operator expands only the claims of voters that have been unready for `STARTS_MS`.
+ * that a failing storage driver affects only one of them. If a claim fails to grow, the operator
+ * stops expanding the others. It makes an exception for voters that have been unready for
+ * `STARTS_MS`.
  */
 export const growClaims: Rule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -67,9 +69,9 @@ export const growClaims: Rule = ({ observed }) => {
     }
     const small = claims.filter(claim => bytes(claim.requested) < bytes(volume.size))
     const isBusy = hasFailed || claims.some(claim => !isAway(claim) && isGrowing(observed, claim))
-    // A claim can be growing although it requests less than the spec. That happens if its request
-    // was lowered during an earlier expansion. Bring such a claim to the full size before starting
-    // on another one.
+    // A claim may already be growing, but to a size below the one in the spec. That happens if its
+    // request was lowered during an earlier expansion. Bring such a claim to the full size before
+    // starting on another one.
     const next =
       small.find(isAway) ??
       small.find(claim => isGrowing(observed, claim)) ??
@@ -82,10 +84,11 @@ export const growClaims: Rule = ({ observed }) => {
 }
 
 /**
- * Returns a lower size for the claim to request, or undefined if its request can stay. The request
- * must be lowered if the user reduces the size in the spec while the volume is still waiting to
- * grow. Otherwise the volume would later grow to the larger size that is no longer wanted. If a
- * user set the request directly on the claim, it is lowered only if the expansion fails.
+ * Returns a smaller size that the claim should request, or undefined if the request can stay. A
+ * user may reduce the size in the spec while the volume is still waiting to grow. The claim's
+ * request must then be lowered too, or the volume would later grow to a size that is no longer
+ * wanted. A request that a user has set directly on the claim is lowered only if the expansion
+ * fails.
  */
 function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefined {
   const { requested, capacityBytes = 0, askedFor, growthError } = claim
@@ -98,8 +101,8 @@ function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefi
 
 /**
  * Restarts a pod whose file system can't grow while it is mounted. This rule restarts only members
- * that aren't serving. Such a restart does no harm, and the member may be down because its disk is
- * full. Members that are serving wait for the rolling restart (`roll`).
+ * that aren't serving. Restarting them does no harm, and it may bring back a member that is down
+ * because its disk is full. Members that are serving wait for the rolling restart (`roll`).
  */
 export const restartToGrow: Rule = ({ observed }) => {
   const voters = voterPods(observed)
@@ -127,16 +130,17 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
   // Don't delete the StatefulSet while the API server refuses its new pod template, because it
   // couldn't be created again.
   if (hasOldTemplate(observed, desired)) return undefined
-  // If the claim templates are outdated in more than their size, let the rule `renewClaimTemplates`
-  // recreate the StatefulSet. That rule runs first, so if we get here, it is waiting for something.
+  // If the claim templates differ from the spec in anything other than size, the rule
+  // `renewClaimTemplates` recreates the StatefulSet. That rule runs before this one. If it hasn't
+  // acted yet, it is waiting for something, so don't act here either.
   if (isTemplateOld(observed)) return undefined
   for (const volume of claimedVolumes(observed.cluster.spec)) {
     const template = set.claimSizes.get(volume.name)
     if (template === undefined) {
       return refused('VolumeAdded', `StatefulSet ${set.name} has no claims for ${volume.name}`)
     }
-    // Recreate the StatefulSet only after all claims have grown. Until then, don't return a `wait`
-    // step, because the rule `volumesGrown` reports the claims that are still growing or can't
+    // Recreate the StatefulSet only after all claims have grown. This rule needn't return a `wait`
+    // step until then. The rule `volumesGrown` does the waiting, and reports claims that can't
     // grow.
     const isDone = claimsInUse(observed, volume.name).every(
       claim => bytes(claim.requested) >= bytes(volume.size) && !isGrowing(observed, claim),
@@ -165,8 +169,8 @@ export const volumesGrown: Rule = ({ observed }) => {
 /** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
 export function expansionProblem(observed: Observed): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
-    // Also report a claim that pods can't mount because its expansion has failed, even if the spec
-    // no longer asks for the larger size. The kubelet keeps retrying that expansion regardless.
+    // A failed expansion can keep pods from mounting a claim. Report such a claim even if the spec
+    // no longer asks for the larger size, because the kubelet keeps retrying the expansion anyway.
     const isTried = isGrowing(observed, claim) || (blocksMount(claim) && !claim.isDeleting)
     const message = isTried ? stuckReason(observed, claim) : undefined
     return message === undefined ? [] : [{ claim, message }]
@@ -186,8 +190,8 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
   const { update } = observed.cluster.spec
   const pod = voterPods(observed).find(each => each.ordinal === claim.ordinal)
   const isPending = claim.resizePendingSinceMs !== undefined
-  // Don't report the error yet if the pod has still to be restarted, because the restart may fix
-  // the error.
+  // The operator may be about to restart the pod, which may fix the claim's `growthError`. In that
+  // case, don't report the error yet.
   const isHelpNear =
     isPending && update.strategy !== 'OnDelete' && !wasRestarted(claim, pod) && !blocksMount(claim)
   if (claim.growthError !== undefined && !isHelpNear) return claim.growthError
@@ -200,9 +204,9 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
 }
 
 /**
- * Returns when a claim began to grow. The operator records this time on each claim, because claims
- * grow one after another. The time isn't recorded if a user edited the claim's size directly. The
- * result is then the time at which the condition StorageHealthy last changed.
+ * Returns the time at which a claim began to grow. Claims grow one after another, so the operator
+ * records this time on each claim. If a user edited the claim's size directly, no time is recorded.
+ * The result is then the time at which the cluster's condition StorageHealthy last changed.
  */
 function growingSinceMs(
   observed: Observed,
@@ -266,9 +270,9 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
   return growingClaims(observed, pod).some(claim => {
     const pendingMs = claim.resizePendingSinceMs
     if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
-    // After an error, Kubernetes resets the timestamp `pendingMs` at each retry, so that timestamp
-    // might never get as old as ONLINE_GROWTH_MS. In that case, measure from the time when the
-    // claim began to grow.
+    // `pendingMs` is the time since which the file system has been waiting to grow. After an error,
+    // Kubernetes resets that time at each retry, so the wait might never seem to reach
+    // ONLINE_GROWTH_MS. In that case, measure from the time when the claim began to grow.
     const isTried = claim.growthError !== undefined
     const sinceMs = Math.min(pendingMs, (isTried && growingSinceMs(observed, claim)) || pendingMs)
     return observed.nowMs - sinceMs >= ONLINE_GROWTH_MS
@@ -276,10 +280,10 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
 }
 
 /**
- * Returns why a replacement for this pod couldn't mount its volume, or undefined if it could. The
- * kubelet grows the file system before it starts a pod. So no pod can start while the storage
- * driver refuses to grow the file system. The error FailedPrecondition is an exception, because a
- * driver uses it to ask for a restart.
+ * Returns why a replacement for this pod couldn't mount its volume, or undefined if it could.
+ * During an expansion, the kubelet must grow the file system before it starts a pod. So no pod can
+ * start while the storage driver refuses to grow the file system. The error FailedPrecondition
+ * doesn't count as a refusal, because drivers use it to ask for a restart of the pod.
  */
 export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
   const claims = pod.isVoter ? claimsOf(observed, pod.ordinal) : []

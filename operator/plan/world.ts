@@ -90,8 +90,8 @@ export function isCommittedVoter(observed: Observed, id: PeerId): boolean {
 }
 
 /**
- * The current voters. Without a leader, they come from the list of servers in the ensemble's
- * ConfigMap.
+ * Returns the current voters. If there is no leader to report them, they are read from the list of
+ * servers in the ensemble's ConfigMap.
  */
 export function knownVoters({ committed, startList, migration }: Observed): readonly Member[] {
   return votersOf(committed ?? parseMembership(startList ?? migration?.knownList ?? '', true))
@@ -123,8 +123,8 @@ export function claimsOf(observed: Observed, ordinal: number): readonly Observed
 }
 
 /**
- * The spec's StorageClasses in the form in which the annotation `movesTo` lists them, such as
- * `data=fast,log=`.
+ * Formats the StorageClass that the spec names for each volume, as in `data=fast,log=`. The PVC
+ * annotation `movesTo` uses this format.
  */
 export function wantedClasses({ cluster }: Observed): string {
   const volumes = claimedVolumes(cluster.spec)
@@ -140,10 +140,10 @@ export function isMoving(observed: Observed, { annotations }: ObservedClaim): bo
 }
 
 /**
- * Checks whether the ensemble has been created. The operator records that fact in the status, on
- * the StatefulSet and on every PVC, so that losing one record does no harm. The result is also true
- * if a PVC has such a record from another ZkCluster, because that PVC holds an earlier cluster's
- * data. PVCs that are about to be deleted together with an earlier ZkCluster are ignored.
+ * Checks whether the ensemble has been created. The operator marks an ensemble as created in the
+ * status, on the StatefulSet and on every PVC, so that losing one mark does no harm. The result is
+ * also true if a PVC was marked for an earlier ZkCluster, because that PVC already holds data. Such
+ * a PVC is ignored if it is about to be deleted together with the earlier ZkCluster.
  */
 export function isInitialized(observed: Observed): boolean {
   const { cluster } = observed
@@ -250,8 +250,8 @@ export function refusedPod(observed: Observed, set: ObservedStatefulSet): string
     const name = podName(set.name, ordinal)
     const message = refusedPods.get(name)
     if (message === undefined || pods.some(pod => pod.name === name)) continue
-    // Kubernetes may have refused the pod because a PVC was being deleted. That message is out of
-    // date once the PVC is gone.
+    // Kubernetes may have refused to create the pod because one of its PVCs was being deleted. If
+    // no PVC of the pod is being deleted any more, ignore that old refusal.
     const isOver = !claimsOf(observed, ordinal).some(claim => claim.isDeleting)
     if (isOver && message.includes('is being deleted')) continue
     return `${name} cannot be created: ${message}`

@@ -43,8 +43,8 @@ export interface MemberLoad {
    */
   readonly ownerRequestPercent?: number | undefined
   /**
-   * The percentage of time that the member spent running or waiting for a CPU core. This is the
-   * highest of the recent samples. Reported from 0.4.0 on.
+   * The percentage of time in which the member was either using a CPU core or waiting for one. The
+   * value is the highest of the recent samples. Members report it since version 0.4.0.
    */
   readonly cpuPressurePercent?: number | undefined
   /** 99th percentile of the time to flush the transaction log. */

@@ -88,7 +88,7 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
    * change.
    */
   readonly revision: string | undefined
-  /** Requested size by volume, from the claim templates. */
+  /** The size that the StatefulSet's claim templates request for each volume. */
   readonly claimSizes: ReadonlyMap<string, string>
   /** The StorageClass and annotations of each volume, from the claim templates. */
   readonly claimSettings: ReadonlyMap<string, ClaimSettings>
@@ -103,8 +103,9 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
 /** What is known about a voter for which the scheduler has found no node. */
 export interface Unscheduled {
   /**
-   * The nodes on which the voter could be scheduled if they had enough free resources. The set
-   * includes only nodes that run an observer or the archiver.
+   * The nodes that would suit the voter if they had enough free resources. Only nodes that run an
+   * observer or the archiver are considered, because the operator can make room by removing those
+   * pods.
    */
   readonly usableNodes: ReadonlySet<string>
   /** True if the scheduler is preempting other pods to make room for the voter. */
@@ -164,8 +165,8 @@ export interface ObservedPod extends PodSetup {
   /** When a container that is in a crash loop last exited. Undefined if there is no crash loop. */
   readonly crashedMs?: number | undefined
   /**
-   * True while a backup tool is restoring the pod's volumes. If the pod were replaced, the tool
-   * wouldn't restore the volumes of the new pod.
+   * True while Velero is restoring the files in the pod's volumes. The pod must not be replaced
+   * during that time, because Velero wouldn't continue the restore in a new pod.
    */
   readonly isBeingRestored?: boolean
   /**
@@ -232,11 +233,11 @@ export interface ObservedClaim extends ClaimSettings {
   readonly resizePendingSinceMs: number | undefined
   /** Why the volume doesn't grow, if its driver has reported an error. */
   readonly growthError: string | undefined
-  /** The size that the operator last requested, and when. */
+  /** The size that the operator last requested for this PVC, and the time of that request. */
   readonly askedFor: { readonly size: string; readonly atMs: number | undefined } | undefined
   /**
-   * Records the operator's last restart of a pod to grow this volume: the requested size, and the
-   * pod's uid.
+   * Set if the operator has restarted a pod in order to grow this volume. It holds the requested
+   * size and the pod's uid from the last such restart.
    */
   readonly restartedFor: { readonly size: string; readonly podUid: string } | undefined
 }
@@ -266,9 +267,11 @@ export interface ObservedArchiver {
 }
 
 export interface ObservedRestore {
-  /** True if the Job has a pod, which may be using the claim. */
+  /** True if the restore Job has a pod. That pod may be using the PVC that is being restored. */
   readonly hasPod: boolean
-  /** The restore has succeeded, but a sidecar keeps its pod running. */
+  /**
+   * True if the restore has succeeded, but a sidecar container keeps the restore Job's pod running.
+   */
   readonly isLingering?: boolean
   /** The result, or undefined until the restore has succeeded. */
   readonly result: RestoreStatus | undefined
@@ -286,7 +289,7 @@ export interface ObservedBackups {
 
 /** The Secret with the passwords of `spec.auth`. */
 export interface ObservedLogins {
-  /** True if the Secret belongs to something else. */
+  /** True if the Secret wasn't created by the operator, and merely has the expected name. */
   readonly isForeign: boolean
   /**
    * A hash of the `spec.auth` settings that the operator last applied. The hash also covers the
@@ -336,8 +339,8 @@ export interface ObservedMigration {
   readonly record: MigrationRecord
   readonly old: OldEnsemble
   /**
-   * What runs the old members. The value is `unknown` if their host names look like those of pods,
-   * but no StatefulSet could be read.
+   * The Kubernetes workload that runs the old members, or `machines` if they don't run in pods. It
+   * is `unknown` if their host names look like those of pods, but no StatefulSet could be read.
    */
   readonly workload: OldWorkload | 'unknown' | 'machines'
   /** The old members that the configuration lists. */
@@ -430,8 +433,9 @@ export interface Observed {
   /** The text of zoo.cfg in the ConfigMap that new voter pods mount. */
   readonly zooCfg?: string | undefined
   /**
-   * The configuration that the leader has committed. Undefined unless there is exactly one leader.
-   * Leaders that the voters didn't elect don't count (see `SplitLeader.isStray`).
+   * The ensemble's committed configuration, as the leader reports it. Undefined unless there is
+   * exactly one leader. A leader that the voters didn't elect is ignored (see
+   * `SplitLeader.isStray`).
    */
   readonly committed: Membership | undefined
   /**

@@ -44,13 +44,14 @@ export interface TreeSession {
   setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
    * Like `setQuota`, but for the root znode of a tenant's subtree. Creates that znode if it is
-   * missing. It never removes a quota that was set for a ZkNode resource.
+   * missing. If the operator set the znode's quota because of a ZkNode resource, this method never
+   * removes that quota.
    */
   setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
   /**
-   * Deletes a subtree and its quotas. Also deletes the empty parent znodes that the operator
-   * created, but only those below one of the `tenantPaths`. Returns false if the deletion is
-   * unfinished, in which case the caller must call it again.
+   * Deletes a subtree and its quotas. Also deletes ancestors of the subtree that the operator
+   * created and that are now empty, but only if they lie below one of the `tenantPaths`. Returns
+   * false if the deletion is unfinished, in which case the caller must call `remove` again.
    */
   remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
   /** Sets the ACL of `/`, `/zookeeper` and `/zookeeper/quota`. */

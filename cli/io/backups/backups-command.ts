@@ -65,9 +65,9 @@ async function checkNewest(
       throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
     }
     const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
-    // The name of the newest object contains a time from the leader's clock. If that time is well
-    // after the object was uploaded, the clock was ahead, so use the upload time. Otherwise the
-    // backup would look recent even after the uploads have stopped.
+    // `namedMs` comes from the name of the newest object, and was read from the leader's clock. If
+    // it is well after that object's upload time, the leader's clock was ahead, so use the upload
+    // time instead. Otherwise the backup would look recent even after the uploads have stopped.
     const writtenMs = head.writtenMs || namedMs
     const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`

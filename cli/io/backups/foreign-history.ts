@@ -1,6 +1,6 @@
 /**
- * Detects signs that a state from a backup belongs to a different ensemble than the one the client
- * is connected to.
+ * Warns if a backup seems to come from an ensemble other than the one that the client is connected
+ * to.
  */
 import { CLOCK_SKEW_MS } from '../../../archive/catalog.ts'
 import type { PastState } from '../../../archive/history.ts'
@@ -27,9 +27,9 @@ export async function foreignWarning(
 }
 
 /**
- * Looks for evidence that the backup comes from another ensemble, by checking the znode at `path`
- * and its ancestors. If one of these live znodes is older than the backup, the backup must contain
- * it with the same creation time. Returns a description of the first mismatch.
+ * Looks for evidence that the backup comes from another ensemble. It reads the znode at `path` and
+ * its ancestors from the live ensemble. Each of these znodes that is older than the backup must
+ * also be in the backup, with the same creation time. Returns a description of the first mismatch.
  */
 async function otherCreation(
   zk: ZkClient,

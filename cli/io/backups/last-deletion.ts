@@ -27,8 +27,9 @@ export interface UndoMoment {
   readonly target: Target
   readonly hints: readonly string[]
   /**
-   * Call this with the state at `target` after that state has been loaded. It throws CommandError
-   * if the state shows that several points in time are plausible. The user must then choose one.
+   * Call this after loading the tree as it was at `target`. It throws CommandError if that tree
+   * shows that `target` isn't the only plausible point to go back to. The user must then choose
+   * one.
    */
   readonly check?: (state: PastState) => void
 }
@@ -134,8 +135,8 @@ function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
 }
 
 /**
- * Returns an upper bound for the zxid of the last deletion in the subtree. A history that reaches
- * this zxid is therefore sure to contain that deletion.
+ * Returns a zxid that is at least as high as that of the last deletion in the subtree. Once the
+ * stored history has reached this zxid, it is sure to contain that deletion.
  */
 async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
   await zk.sync('/')
@@ -143,8 +144,8 @@ async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint>
   const isGone = !(await isThere(zk, path))
   const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
   // Don't return the client's last zxid if its counter is 0. Such a zxid marks the start of an
-  // epoch and belongs to no transaction, so waiting for the history to contain it would never
-  // succeed.
+  // epoch and belongs to no transaction. The caller waits until the stored history reaches the
+  // returned zxid, and would wait in vain.
   if (counterOf(zxid(zk.lastZxid)) === 0) return stat?.pzxid ?? 0n
   const isKnown = stat !== undefined && (isGone || stat.numChildren === 0)
   return isKnown ? stat.pzxid : zk.lastZxid

@@ -47,8 +47,8 @@ export function waitMsOf({ values }: CommandArgs): number {
 const POLL_MS = 500
 
 /**
- * Waits until the history has grown far enough, as judged by `isEnough`, but at most for `waitMs`.
- * Returns the end of the history at that point.
+ * Polls the end of the history until `isEnough` accepts it, or until `waitMs` has passed. Returns
+ * the last end that it saw.
  */
 export async function waitForEnd(
   history: History,
@@ -86,8 +86,8 @@ export async function stateAt(
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
     if (end === undefined) throw error
-    // The archive may already reach the target, because the missing transactions may have been
-    // uploaded since the first attempt. In that case, skip the wait but still try again.
+    // The missing transactions may have been uploaded since the first call of `stateAt` failed. So
+    // wait only if they are still missing, but call `stateAt` again in both cases.
     if (!isEnough(end)) {
       if (end.untilMs < startMs - waitMs) throw error
       await waitForEnd(history, isEnough, waitMs, note)

@@ -49,8 +49,9 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
     const advice = 'only its own session can create it again; `get --at` shows its data'
     throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
   }
-  // If ancestors of `path` were deleted too, they are restored without their other children. Those
-  // children aren't available, because only the requested subtree was loaded.
+  // If ancestors of `path` were deleted too, they are restored as well, but without their other
+  // children. The earlier state of those children isn't available, because only the requested
+  // subtree was loaded.
   const [missing = path] = await missingParents(job.zk, path)
   const highest = (await unfinishedParent(job.zk, missing)) ?? missing
   const hints = [...choice.hints]

@@ -82,8 +82,8 @@ export class Cluster {
       const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
       return { monitor, zabState }
     } catch (error) {
-      // Return the reason instead of failing, because accounts that may read the ZkCluster are
-      // often not allowed to reach its pods.
+      // Return the reason instead of failing. A Kubernetes account often has permission to read the
+      // ZkCluster, but no permission to reach its pods.
       const { message } = error as Error
       return hasReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
     }

@@ -72,8 +72,9 @@ export async function locate(
     const place = candidates.find(each => isOf(each, member))?.place
     return place === undefined ? { ...member, isUnlocated: true } : { ...member, place }
   })
-  // A server that isn't serving can't be identified. If exactly one such server is left, and
-  // exactly one member still has no address, that server must be that member.
+  // We can find out a server's member id only while it is serving. But if exactly one member still
+  // has no address, and exactly one unmatched server isn't serving, that server must be that
+  // member.
   const [lost, ...otherLost] = located.filter(({ isUnlocated }) => isUnlocated)
   const [free, ...otherFree] = candidates.filter(
     ({ place, isServing }) =>

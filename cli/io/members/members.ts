@@ -118,9 +118,9 @@ async function statusByFile(
 }
 
 /**
- * Finds the client addresses of the members that a zoo.cfg lists. The address from `-server` is
- * tried only if the user has set that option, because the default server may belong to a different
- * ensemble.
+ * Finds the client addresses of the members that a zoo.cfg lists. If the user has set `-server`,
+ * that address is tried too. The default value of `-server` isn't tried, because that server may
+ * belong to a different ensemble.
  */
 export async function locateConfigured(
   members: readonly MemberAddress[],
@@ -278,7 +278,9 @@ export async function askSrvr(
   return await askWord(server, 'srvr', tls)
 }
 
-/** The port of the AdminServers, unless the user names others. */
+/**
+ * Returns the default port of the AdminServers. It is read from the file `zooCfg` if that is given.
+ */
 export function adminPortOf(zooCfg: string | undefined): number {
   return zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
 }

@@ -112,8 +112,8 @@ export async function recover(
     ...losses,
     ...backupText(chosen.own),
     ...votersText(voters, chosen.voters, reached, disks),
-    // Skip the text about the effect on clients if the chosen member sent no `token`. The member
-    // then runs version 0.2.0, in which a recovery doesn't end any sessions.
+    // If the chosen member sent no `token`, it runs version 0.2.0. In that version, a recovery
+    // doesn't end any sessions, so leave out the text about the effect on clients.
     ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }

@@ -21,8 +21,8 @@ const INTERVAL_MAX_S = 3600
 const FRAMES_PER_SEARCH = 10
 const ROWS = '10'
 /**
- * The longest period over which the load per client and per path is measured. If the refresh
- * interval is longer, only the period just before each refresh is measured.
+ * The longest period over which the load per client and per path is measured. If the screen is
+ * refreshed less often, each refresh shows the load of only this much time before it.
  */
 const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
 const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }

@@ -233,8 +233,8 @@ async function sharedPath({ connect, zk, root }: Stage): Promise<void> {
   await isFollowed()
   for await (const _ of zk.follow(root)) break
   await isFollowed()
-  // The `follow` loop hasn't set a watch of its own on the server. It must still get its events
-  // after the cache has been closed.
+  // So far, the `follow` loop has relied on the cache's watch, and has set none of its own on the
+  // server. The loop must still get its events after the cache has been closed.
   cache.close()
   await zk.sync()
   for (const text of ['two', 'three']) {

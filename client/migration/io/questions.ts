@@ -73,7 +73,7 @@ async function askState(
   tls: TlsOptions | undefined,
 ): Promise<OldState | QueryFailure> {
   const first = await word(place, 'srvr', tls)
-  // Try a second time with TLS, because a JVM's first TLS handshake is slow.
+  // If a query over TLS got no answer, try once more, because a JVM's first TLS handshake is slow.
   const { text, reason } = first.text === '' && tls ? await word(place, 'srvr', tls) : first
   if (text === '') return { failure: reason.replace(`${printHostPort(place)}: `, '') }
   const mode = srvrMode(text)

@@ -84,8 +84,9 @@ export class ControlGroup {
   }
 
   /**
-   * Reads a value from memory.stat. A group without the memory controller has no statistics, so the
-   * parent group's statistics are used.
+   * Reads a value from the group's memory.stat. A group doesn't have that file if the memory
+   * controller isn't enabled for it. The value is then read from the nearest ancestor that has the
+   * file.
    */
   #statistic(key: string): number {
     for (const folder of this.#group?.folders ?? []) {

@@ -22,11 +22,11 @@ export function stopEarly(): void {
 }
 
 /**
- * Checks whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs its own
- * handler for each signal. When the signal arrives, its handler removes itself, so that the default
- * action can end the process. But the kernel doesn't apply that action to the first process of a
- * container, so the process keeps running. A missing handler therefore shows that the signal has
- * arrived.
+ * Checks whether SIGTERM or SIGINT arrived while Node.js was starting. Node.js installs a built-in
+ * handler for each of the two signals. When a signal arrives, that handler removes itself and
+ * relies on the kernel's default action to end the process. But the first process of a container is
+ * exempt from the default action, and keeps running. So if one of the two handlers is missing, its
+ * signal has arrived.
  */
 function wasStopped(): boolean {
   try {

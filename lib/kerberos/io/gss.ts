@@ -87,7 +87,7 @@ function acquire(usage: number, principal: string | undefined, store: Store): Po
   return credential[0]
 }
 
-/** What a security context owns in the library's memory. */
+/** Pointers to the objects in the Kerberos library that belong to one security context. */
 interface Handles {
   readonly context: Out<Pointer>
   readonly credential: Out<Pointer>
@@ -152,8 +152,9 @@ class ServerContext extends Context {
       try {
         return this.#accept(unversioned)
       } catch (second) {
-        // If the second attempt found no matching key either, report the first error. It names the
-        // ticket's real key version, which is more helpful.
+        // The second attempt used the ticket without its key version. If that attempt found no
+        // matching key either, report the first error. The first error is more helpful, because it
+        // names the ticket's real key version.
         throw says(second, /kvno|decrypt/i) ? first : second
       }
     }

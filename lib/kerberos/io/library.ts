@@ -54,7 +54,8 @@ type FunctionName =
   | 'gss_release_buffer'
 
 /**
- * The parameters of the GSS-API functions, except for the minor status, which is always the first.
+ * Returns the parameter types of each GSS-API function. Every function's first parameter is a
+ * pointer for the minor status code, and the lists leave that parameter out.
  */
 function signaturesOf(koffi: Koffi): Record<FunctionName, readonly CType[]> {
   const [opaque, int, flags] = ['void *', 'int', 'uint32_t']

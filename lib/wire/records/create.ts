@@ -18,8 +18,8 @@ export class CreateTxn {
   readonly ephemeral: boolean
   /**
    * The number of children ever created under the parent, including this one. It is -1 in
-   * transactions from ZooKeeper 3.4, which didn't record the number. The parent's current number is
-   * then increased by one.
+   * transactions from ZooKeeper 3.4, which didn't record the number. Applying such a transaction
+   * adds one to the number that the parent has in the tree.
    */
   readonly parentCVersion: number
   /** Milliseconds; 0 unless type is createTtl. */
@@ -52,7 +52,7 @@ export class CreateTxn {
 
 type Fields = 'type' | 'path' | 'data' | 'acl' | 'ephemeral' | 'parentCVersion' | 'ttlMs'
 
-/** Builds a transaction that was not read from bytes. */
+/** Builds a create transaction from its fields, instead of parsing it from bytes. */
 export function createRecord(fields: Pick<CreateTxn, Fields>): CreateTxn {
   const { type, path, data, acl, ephemeral, parentCVersion, ttlMs } = fields
   return new CreateTxn(type, pathAndData(path, data), acl, ephemeral, parentCVersion, ttlMs)

@@ -48,7 +48,7 @@ export class PathAndData {
     return this.pathLength < 0 ? null : this.path
   }
 
-  /** A part of `bytes`, not a copy. */
+  /** The znode's value. It is a view into `bytes`, not a copy. */
   get data(): Uint8Array | null {
     const { view, dataStart, dataLength } = this
     if (dataLength <= 0) return dataLength < 0 ? null : EMPTY

@@ -1,9 +1,11 @@
 /**
  * "Notes" are named numbers that zkcluster members send each other in the `authinfo` field of a
  * PING (quorum.md "Extensions of zkcluster"). Apache's leader ignores that field, and Apache's
- * learners send it back unchanged. So the leader's notes have different names from the learners'
- * notes, which keeps the leader from mistaking an echo for a learner's note. Notes are also sent on
- * FOLLOWERINFO or OBSERVERINFO, and on UPTODATE, to set up a learner's first lease.
+ * learners send it back unchanged. Our leader must not mistake its own returned notes for a
+ * learner's, so the two sides use different note names.
+ *
+ * Notes are also sent on FOLLOWERINFO, OBSERVERINFO and UPTODATE. There they set up a learner's
+ * first lease, which is its time-limited permission to answer clients.
  */
 import type { Id } from './data.ts'
 import type { QuorumPacket } from './quorum.ts'
@@ -73,8 +75,8 @@ export interface PingNotes {
    */
   readonly 'longest-lease'?: number
   /**
-   * From the leader: how long the leases of earlier leaders and of members without a `server.N`
-   * line may last.
+   * From the leader: how much longer two other kinds of leases may last. These are leases that
+   * earlier leaders granted, and leases of members without a `server.N` line.
    */
   readonly 'other-leases'?: number
   /** From a learner: 1 to announce that it may send PINGs on its own initiative (see `notice`). */
@@ -87,20 +89,19 @@ export interface PingNotes {
   /** From a learner: the epoch of the last leader that sent it the note `other-leases`. */
   readonly 'known-epoch'?: number
   /**
-   * From a learner: how much longer the leases that were granted in `known-epoch` or earlier may
-   * last.
+   * From a learner: how much longer leases from the epoch in the note `known-epoch`, or from
+   * earlier epochs, may last.
    */
   readonly 'known-lease'?: number
   /** From a former leader: the last epoch that it has led. */
   readonly 'led-epoch'?: number
   /** From a former leader: the members that held a lease at the end of `led-epoch`. */
   readonly holder?: readonly number[]
-  /** From a former leader: how long the leases of the members in `holder` may last. */
-  readonly 'holder-lease'?: number
   /**
-   * From a former leader: how much longer some other leases may last, for which it doesn't know the
-   * holders.
+   * From a former leader: how much longer the members in the note `holder` may keep their leases.
    */
+  readonly 'holder-lease'?: number
+  /** From a former leader: the remaining time of leases for which it doesn't know the holders. */
   readonly 'unnamed-lease'?: number
   /** From the leader: its `leader.timeoutMs`. It pings at least four times within that time. */
   readonly 'leader-timeout'?: number

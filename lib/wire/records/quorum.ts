@@ -159,8 +159,8 @@ export const Feature = {
   /** The member understands ANCESTRY, and stores the id of its ensemble. */
   ancestry: 32,
   /**
-   * The member compares transactions by the checksum of their TxnHeader. This applies to ANCESTRY,
-   * and to the `Term` records in disk reports.
+   * The member compares two transactions by a checksum of only their TxnHeader, not of the whole
+   * transaction. It does so for ANCESTRY packets and for the `Term` records in disk reports.
    */
   headerChecksum: 1024,
 } as const
@@ -388,7 +388,10 @@ export interface InitialMessage {
   readonly version: bigint
   /** NAMELESS_ID for an observer without an id. */
   readonly serverId: bigint
-  /** host:port of the sender's election address; V2 joins several with `|`. */
+  /**
+   * The sender's election address, as `host:port`. With `InitialVersion.addressList`, there may be
+   * several addresses, separated by `|`.
+   */
   readonly address: string
 }
 

@@ -16,7 +16,10 @@ export class RepeatedList<T> {
   readonly #encoded = new Writer()
   #list: readonly T[] | null = null
 
-  /** Like `Reader.vector`, but returns the remembered list if the bytes are the same. */
+  /**
+   * Reads a list, like `Reader.vector`. If its bytes equal those of the cached list, the cached
+   * list is returned.
+   */
   read(reader: Reader, element: (reader: Reader) => T): readonly T[] | null {
     const { view, length } = this.#encoded
     const isUsable = this.#list !== null && length <= reader.maxField

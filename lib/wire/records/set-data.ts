@@ -32,7 +32,7 @@ export function readSetDataRecord(type: SetDataType, reader: Reader): SetDataRec
   return new SetDataRecord(type, readPathAndData(reader), reader.int())
 }
 
-/** Builds a record that was not read from bytes. */
+/** Builds a setData record from its fields, instead of parsing it from bytes. */
 export function setDataRecord(
   type: SetDataType,
   path: string,

@@ -13,7 +13,10 @@ import { readTxn, type Txn } from './txn.ts'
 
 const HEADER_BYTES = 32
 const DIGEST_BYTES = 12
-/** Apache writes each half of a surrogate pair separately, and reads that back as U+FFFD. */
+/**
+ * Matches characters that Apache may change, or may already have changed. Apache encodes each half
+ * of a surrogate pair separately, and decodes the result as U+FFFD.
+ */
 const UNSTABLE_CHARACTER = /[\ud800-\udfff\ufffd]/
 
 export function headerOf(entry: Uint8Array): Uint8Array {
@@ -76,9 +79,9 @@ export function matchesAncestry(
 }
 
 /**
- * Returns the other encodings that Apache can give this transaction, or undefined if we can't work
- * them out. That is the case if Apache changes the content of this kind of transaction, or if
- * Apache may already have removed a part of this entry.
+ * Returns the other encodings that Apache can give this transaction. Returns undefined if we can't
+ * work them out. That happens if Apache changes the content of this kind of transaction. It also
+ * happens if Apache may already have removed a part of `entry`, such as the digest.
  */
 function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const txn = parse(entry)
@@ -88,8 +91,9 @@ function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
   const withoutDigest = entry.subarray(0, -DIGEST_BYTES)
   if (body.type === OpCode.closeSession) {
     if (body.paths === null) return undefined
-    // With closeSessionTxn.enabled=false, Apache doesn't expect a list of paths. It mistakes the
-    // first bytes of the list for the digest, and drops the rest.
+    // A closeSession transaction ends with a list of paths and a digest. With
+    // closeSessionTxn.enabled=false, Apache doesn't expect the list. It mistakes the first bytes of
+    // the list for the digest, and drops the rest.
     return [withoutDigest, headerOf(entry), entry.subarray(0, HEADER_BYTES + DIGEST_BYTES)]
   }
   const isRewritten =

@@ -121,8 +121,9 @@ function readInner(reader: Reader): SingleTxn {
   const type = reader.int()
   const length = reader.range()
   if (length < 0) throw new JuteError(`null body of a ${type} inside a multi`)
-  // When Apache applies a failed multi, it relabels the parts before the failure as errors but
-  // keeps their bodies. We read those parts as errors with the code OK.
+  // When Apache applies a failed multi, it changes the type of each operation before the failing
+  // one to `error`, but keeps the operation's original body. We read such an operation as an error
+  // with the code OK.
   if (type === OpCode.error && length > 4) return { type, err: ErrorCode.ok }
   const { end, position: next } = reader
   reader.position = reader.rangeStart

@@ -13,7 +13,9 @@ export function keyOfVariable(name: string): string | undefined {
 
 export class BitnamiVariables {
   readonly environment: Environment
-  /** The variables that were asked for so far, with their `_FILE` forms. */
+  /**
+   * The names of the variables that have been looked up so far, both as `NAME` and as `NAME_FILE`.
+   */
   readonly asked: Set<string> = new Set()
   readonly #readFile: ReadFile
   readonly #findings: Findings

@@ -131,8 +131,8 @@ function groupLines(
 /**
  * Returns the lines that imitate the stricter behaviour of Bitnami's newest images. With TLS, those
  * images leave out `clientPort`, so they have no plaintext port unless a `server.N` line names one.
- * We keep the plaintext port open but require TLS from clients. The port is still needed for
- * four-letter words, which new members send when the Helm chart is scaled up.
+ * We keep the plaintext port open instead, and refuse ordinary clients that don't use TLS. The port
+ * is still needed for four-letter words, which new members send when the Helm chart is scaled up.
  */
 function strictLines(variables: BitnamiVariables): readonly Line[] {
   if (!fitsNewestImage(variables)) return []
@@ -147,8 +147,8 @@ function strictLines(variables: BitnamiVariables): readonly Line[] {
 
 /**
  * Returns the zoo.cfg lines for the AdminServer. Only Bitnami's older images enable the AdminServer
- * by default. With that default, we listen on the loopback address, which is enough for the probes
- * in SigNoz's Helm chart.
+ * by default. If it is enabled only by that default, it listens on the loopback address. That is
+ * enough for the health probes in SigNoz's Helm chart.
  */
 function adminLines(variables: BitnamiVariables): readonly Line[] {
   const isEnabled = variables.flag('ZOO_ENABLE_ADMIN_SERVER')

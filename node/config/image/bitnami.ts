@@ -43,9 +43,9 @@ export function bitnamiLayout(
     ...systemPropertiesOf(withFlags, findings),
   ])
   const jaasPath = `${confDir}/zoo_jaas.conf`
-  // Decide whether the user has supplied their own JAAS file. If the environment variables define
-  // SASL users, an existing file at `jaasPath` doesn't count, because it was generated when the
-  // container started before.
+  // Decide whether the user has supplied their own JAAS file. A file at `jaasPath` isn't the user's
+  // own if the environment variables define SASL users. In that case, the file was generated during
+  // an earlier start of the container.
   const hasUsers = (): boolean =>
     ['ZOO_SERVER_USERS', 'ZOO_QUORUM_SERVER_USERS'].some(name => variables.text(name) !== '')
   const bringsOwnJaas =

@@ -18,8 +18,8 @@ interface Translation {
   /** The name of the variable that was meant for another image, or a description of a volume. */
   readonly source: string
   /**
-   * The equivalent variable of the official ZooKeeper image. Many variables translate to
-   * ZOO_CFG_EXTRA, and their values are then combined in that one variable.
+   * The equivalent variable of the official ZooKeeper image. For many source variables this is
+   * ZOO_CFG_EXTRA, which then gets the values of all of them.
    */
   readonly variable: string
   readonly value: string
@@ -140,8 +140,8 @@ function* foldersOf(
     if (named === '' && !mounted.includes(folder)) continue
     const value = named || `${CONFLUENT_HOME}/${folder}`
     const source = named === '' ? `the volume at ${value}` : `${PREFIX}${name}`
-    // Suggest the folder in `value` only if the server's current data folder is empty. Otherwise a
-    // user who followed the suggestion would make the server abandon its existing data.
+    // Suggest that the user switches to the folder in `value`, but only if the server's current
+    // data folder is empty. Otherwise the switch would make the server abandon its existing data.
     const isMissed =
       !`${actual}/`.startsWith(`${value}/`) && list(`${actual}/version-2`).length === 0
     if (isMissed) yield { source, variable: `ZOO_${name}`, value, isMissed }

@@ -61,14 +61,14 @@ export function checkKnownPlaces(
 
 function placesBeside(dataDir: string, environment: Environment): readonly string[] {
   const volume = bitnamiVolumeOf(environment)
-  // A volume from Bitnami's chart may be mounted one folder too high or too low, or at the data
-  // directory.
+  // The user may have mounted a volume from Bitnami's chart at the wrong path: one folder too high,
+  // one folder too low, or at `dataDir`.
   const volumes = [volume, '/bitnami', `${volume}/zookeeper`, dataDir, `${dataDir}/zookeeper`]
   return [
     ...volumes.map(each => dataDirOn(each, 'Bitnami')),
     volume,
-    // Also look in the transaction log folders, because a new server has no snapshot with data
-    // until its first restart.
+    // Also look in the folders for transaction logs. A server that has never been restarted may
+    // have all its data there, and only an empty snapshot.
     ...volumes.flatMap(each => [`${each}/dataLog`, `${each}/datalog`]),
     ...['ZOO_DATA_DIR', 'ZOO_DATA_LOG_DIR'].flatMap(name => environment.get(name) || []),
     ...PLACES,

@@ -59,9 +59,9 @@ export function withStandInDefaults(
 ): ReadonlyMap<string, string> {
   if (standsInFor(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
-  // Set `fips-mode` to `false` explicitly. By default, members don't check the host names in each
-  // other's certificates, and `false` turns that check on. The setting isn't needed for SASL
-  // passwords, which work without it.
+  // If there is a JAAS file, default `fips-mode` to `false`. This makes members check the host
+  // names in each other's certificates, which they otherwise don't. SASL logins with passwords
+  // would work without this setting too.
   if (properties.has(JAAS_KEY)) defaults.set('zookeeper.fips-mode', 'false')
   return new Map([...defaults, ...properties])
 }

@@ -25,7 +25,7 @@ export const VARIABLES: readonly (readonly [string, string, string])[] = [
 
 export const ONLY_SERVER = 'server.1=localhost:2888:3888'
 const CLIENT_PORT = '2181'
-/** Lines of zoo.cfg that decide where clients connect. */
+/** Matches the lines of zoo.cfg that set a client port, or name a file that may set one. */
 const NAMES_CLIENT_PORT = /^(server\.\d+=.*;|(clientPort|secureClientPort|dynamicConfigFile)=)/
 
 /**

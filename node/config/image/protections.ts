@@ -37,8 +37,8 @@ const PROTECTIONS: readonly Protection[] = [
     'secureClientPort with a key store',
     ({ client }) => client.secure !== undefined || client.portUnification,
   ],
-  // `portUnification` satisfies this check too. An ensemble that is turning TLS on uses that
-  // setting before it sets `sslQuorum`.
+  // Accept `portUnification` in place of `sslQuorum`. An ensemble that is turning TLS on in steps
+  // sets `portUnification` first.
   [
     'ZOO_TLS_QUORUM_ENABLE',
     'sslQuorum=true',

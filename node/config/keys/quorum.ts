@@ -82,9 +82,9 @@ class ElectionKeys {
 class LeaderKeys {
   /**
    * How long the voters wait for a leader that has stopped responding before they replace it. The
-   * default of -1 stands for 2 ticks, and a time below 1000 ms is raised to that. With 0, members
-   * use `initLimit` and `syncLimit` as Apache does, and may elect the same broken member
-   * repeatedly. Specific to zkcluster.
+   * default of -1 means 2 ticks. The wait is always at least 1000 ms. With 0, members instead use
+   * `initLimit` and `syncLimit` as Apache does, and may elect the same broken member repeatedly.
+   * Specific to zkcluster.
    */
   timeoutMs: Key<number> = both('leader.timeoutMs', integerValue(-1, 'ms', { min: -1 }))
   /**

@@ -13,16 +13,15 @@ interface Holder {
   readonly name: string
   /**
    * True if an Apache server with a different zoo.cfg is listening on the port. The user may still
-   * intend this member to replace that server, because this member's zoo.cfg may be a copy of the
-   * Apache server's file.
+   * want to replace that server with this member, and may simply have copied the server's zoo.cfg.
    */
   readonly isApache: boolean
 }
 
 /**
- * Returns a function that tells which process owns a listening socket. That function returns
- * undefined if the owner has the same data directory or zoo.cfg as this member, because this member
- * would replace that server.
+ * Returns a function that finds the process that owns a listening socket. That function returns
+ * undefined if the owner is a server with the same data directory or zoo.cfg as this member. Such a
+ * server is no conflict, because this member is meant to replace it.
  */
 export async function portHolders(
   config: Config,
@@ -54,8 +53,8 @@ function mayHold(pid: number, { inode, uid }: ListeningSocket): boolean {
     return readdirSync(folder).some(fd => targetOf(`${folder}/${fd}`) === `socket:[${inode}]`)
   } catch {
     const owner = /^Uid:\s+(\d+)/m.exec(readSystemFile(`/proc/${pid}/status`))?.[1]
-    // `owner` is undefined if the process isn't visible in /proc, as when it runs in another
-    // container. Assume that such a process owns the socket.
+    // `owner` is undefined if the process isn't visible in /proc, for example because it runs in
+    // another container. In that case, assume that the process owns the socket.
     return owner === undefined || Number(owner) === uid
   }
 }

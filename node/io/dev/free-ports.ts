@@ -40,7 +40,7 @@ export async function claimPort(port: number): Promise<Server | undefined> {
   return (await listen(port))?.unref()
 }
 
-/** Reserves a block by claiming its first port. */
+/** Reserves a block of consecutive ports by listening on the first one, and returns the others. */
 async function claimBlock(): Promise<number[]> {
   for (let tries = 0; tries < TRIES; tries++) {
     const claim = LOWEST + randomInt(BLOCKS) * BLOCK

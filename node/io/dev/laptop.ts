@@ -167,8 +167,9 @@ async function freeOffset(count: number): Promise<number> {
 
 function launch(member: LaptopMember): ChildProcess {
   const main = process.argv[1] ?? ''
-  // Give the member the log file itself, instead of a pipe that we copy to the file. If the disk is
-  // full, the member drops the lines that it can't write, and keeps running.
+  // Let the member write directly to the log file, instead of to a pipe that this process copies to
+  // the file. That way, the member handles a full disk itself: it drops the lines that it can't
+  // write, and keeps running.
   const log = openSync(join(member.dir, 'member.log'), 'a')
   const child = spawn(process.execPath, [...process.execArgv, main, join(member.dir, 'zoo.cfg')], {
     // When this process ends, the IPC channel closes, and the member stops.

@@ -50,8 +50,8 @@ export function configFilesOf(config: Config, log: Log): ConfigFiles {
 
 /**
  * Deletes the membership that is stored in the data directory. This is done when reconfig is turned
- * off, because the `server.N` lines in zoo.cfg then apply. An administrator may edit those lines,
- * so the stored membership could be outdated when reconfig is enabled again.
+ * off, because the `server.N` lines in zoo.cfg then apply. An administrator may edit those lines.
+ * If we kept the stored membership, it could be outdated by the time reconfig is enabled again.
  */
 function forget({ committed, next }: KeptPaths, log: Log): void {
   for (const path of [committed, next]) {
@@ -134,9 +134,9 @@ export class DynamicConfigFiles implements ConfigFiles {
     const { serverId, role, observer } = this.#quorum
     const own = membership.members.find(member => member.id === serverId)
     // A pinned observer (`observer.isPinned`) stays in the ensemble even if a reconfig doesn't list
-    // it. Don't replace its configuration files in that case, because the new configuration lacks
-    // its own `server.N` line. Without that line, the observer couldn't start again, and the
-    // commands that read its zoo.cfg would fail.
+    // it. Don't replace its configuration files in that case, because the new configuration has no
+    // `server.N` line for this observer. Without that line, the observer couldn't start again, and
+    // the commands that read its zoo.cfg would fail.
     const keepsFiles = own === undefined && role === 'observer' && observer.isPinned
     if (!keepsFiles) await this.#replaceMembers(membership, own)
     await dropNext(nextConfigPath(this.#configPath), membership)
@@ -164,8 +164,8 @@ export class DynamicConfigFiles implements ConfigFiles {
 
 /**
  * Checks whether a configuration comes from a reconfig, rather than being the initial one. The
- * initial configuration is just a copy of the members in zoo.cfg. A stored copy would become
- * outdated if that file were edited while the member is down.
+ * initial configuration isn't worth storing, because it only repeats the members in zoo.cfg. A
+ * stored copy would also become outdated if zoo.cfg were edited while the member is down.
  */
 function isOfReconfig({ version }: Membership): boolean {
   return counterOf(zxid(version)) !== 0

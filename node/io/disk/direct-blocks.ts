@@ -61,8 +61,9 @@ export class DirectBlocks {
     const tail = end % BLOCK_BYTES
     if (bytes.length >= tail) this.#buffer.set(bytes.subarray(bytes.length - tail))
     else this.#buffer.set(bytes, tail - bytes.length)
-    // We know the content of the file's last block only as long as each write starts where the
-    // previous one ended. After a write anywhere else, direct writes stop for good.
+    // A direct write must include the bytes that the file's last block already has. We know those
+    // bytes only if each write starts where the previous one ended. After a write anywhere else, we
+    // stop using direct writes for this file.
     this.#end = at === this.#end ? end : Number.NaN
   }
 }

@@ -19,7 +19,10 @@ import { readAnswer } from '../../../lib/base/io/ask.ts'
 /** A directory that is in use by another process. */
 export interface TakenDirectory {
   readonly path: string
-  /** The process id as seen in the owner's container, or undefined if it didn't report one. */
+  /**
+   * The pid of the other process, as seen in its own container. Undefined if that process didn't
+   * report it.
+   */
   readonly pid: number | undefined
 }
 
@@ -118,8 +121,8 @@ async function ownerOf(name: string): Promise<Owner | undefined> {
 }
 
 /**
- * Returns the id of the Java process that writes a transaction log in `path`. Only processes that
- * we may inspect are found.
+ * Returns the pid of a Java process that is writing a transaction log in the directory `path`. A
+ * process is found only if we have permission to read its entry in /proc.
  */
 function javaWriterIn(path: string): number | undefined {
   const logs = new Set(

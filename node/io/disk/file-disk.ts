@@ -27,7 +27,7 @@ const NO_LINKS: ReadonlySet<string> = new Set([
   'ENOSYS',
   'EMLINK',
   'EXDEV',
-  // FAT and exFAT on Windows.
+  // Windows reports this code on FAT and exFAT, which have no hard links.
   'EISDIR',
 ])
 
@@ -101,8 +101,8 @@ export class FileDisk implements Disk {
     if (found.nlink > 1 && found.size !== size) {
       // Replace the file with a shorter copy, so that its other hard links keep the full content.
       const temporary = join(dirname(file), 'cut.tmp')
-      // The copy replaces the transaction log, so it may use the disk space that is reserved for
-      // that log. Snapshots and other copies may not.
+      // This copy will become the transaction log, so it may use the free disk space that is
+      // reserved for the log. Snapshots and other copies must leave that space free.
       await copy(file, temporary, { length: size, isLog: true })
       await fs.promises.rename(temporary, file)
       await this.syncDir(dirname(file))

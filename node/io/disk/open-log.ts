@@ -2,11 +2,12 @@
  * A transaction log that is being written (docs/internals/decisions/0004-o-dsync.md).
  *
  * The preallocated part of the file has no disk blocks yet. A write that needs a new block is slow,
- * because it also has to wait until the file system has written its metadata. So we append zeros to
- * that write. The zeros allocate more blocks in advance, and the next writes don't have to wait.
+ * because it also has to wait until the file system has written its metadata. So we pad such a
+ * write with zeros. That makes the file system allocate further blocks, and the next writes don't
+ * have to wait.
  *
- * A write bypasses the page cache if it can. If the file system refuses this direct write or stores
- * only a part of it, the same bytes are written again through the page cache.
+ * Where possible, writes bypass the page cache (direct I/O). If the file system refuses a direct
+ * write or stores only a part of it, the same bytes are written again through the page cache.
  */
 import fs from 'node:fs'
 import { promisify } from 'node:util'

@@ -25,7 +25,10 @@ export function decodeText(bytes: Uint8Array): {
   return { text: Buffer.from(bytes).toString('latin1'), isGuess: true }
 }
 
-/** Detects UTF-16 by its byte order mark, or by the zero byte beside a first ASCII character. */
+/**
+ * Detects UTF-16 by its byte order mark. Text without one is taken for UTF-16 if exactly one of its
+ * first two bytes is zero, as in an ASCII character.
+ */
 function wideEncoding([first, second]: Uint8Array): string | undefined {
   if (first === undefined || second === undefined) return undefined
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le'

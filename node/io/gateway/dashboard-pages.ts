@@ -70,7 +70,10 @@ export class DashboardPages {
   readonly #hosts: () => readonly string[]
   #pages: Promise<ReadonlyMap<string, Page>> | undefined = undefined
 
-  /** `hosts` returns the hosts of the members that the page may switch to. */
+  /**
+   * `hosts` returns the hosts of the members that the dashboard may switch to if its own member
+   * fails.
+   */
   constructor(folder: URL, log: Log, hosts: () => readonly string[] = () => []) {
     this.#hosts = hosts
     this.#folder = fileURLToPath(folder)

@@ -66,8 +66,9 @@ export class Gateway {
   readonly #pages: DashboardPages
   readonly #rest: ZnodeRest
   /**
-   * The `Listener` objects that the gateway's client connections belong to, one for plaintext and
-   * one for TLS. Connections are counted per object, so all connections must share these two.
+   * The two `Listener` objects for the gateway's client connections, one for plaintext and one for
+   * TLS. The connection limits count connections per `Listener`, so the gateway must not create a
+   * new one for each connection.
    */
   readonly #listeners: Readonly<Record<'plain' | 'secure', Listener>>
 

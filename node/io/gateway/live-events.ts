@@ -1,4 +1,7 @@
-/** The events of the dashboard's timeline, from the differences between two states. */
+/**
+ * Derives the events for the dashboard's timeline, by comparing an earlier state of the members
+ * with a later one.
+ */
 import type { EventKind, LiveEvent, Member, Role } from '../../../lib/wire/live.ts'
 import type { MemberView, QuorumView } from '../../admin/view.ts'
 
@@ -44,9 +47,11 @@ type Facts = Pick<QuorumView, 'epoch' | 'leaderId' | 'isAppointed' | 'members'>
 
 /**
  * Yields events for a new leader and for changes of the configuration. `before` and `after` are
- * this member's own views of the ensemble, taken while it has a leader. We don't detect a new
- * leader by polling the members. A poll could reveal the new leader before this member knows
- * whether it was elected or took over in a handover.
+ * this member's own views of the ensemble, taken while it has a leader.
+ *
+ * We don't detect a new leader by polling the other members. The event must say whether the leader
+ * was elected or took over in a handover, and this member may not know that yet when a poll reveals
+ * the leader.
  */
 export function* ensembleEvents(before: Facts, after: Facts, atMs: number): Generator<LiveEvent> {
   const { epoch, leaderId: member, isAppointed } = after

@@ -1,4 +1,4 @@
-/** Answers queries of the dashboard about sessions and watches, one page of rows at a time. */
+/** Answers the dashboard's queries about sessions and watches, one page of rows at a time. */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import type { Pieces } from '../../../lib/base/slices.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
@@ -66,7 +66,10 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0
 }
 
-/** Answers a query. This member's rows come first, followed by those of the `others`. */
+/**
+ * Answers a query about sessions or watches. The rows for this member's clients come first. The
+ * rows for the clients of other members (`others`) follow.
+ */
 export function answerQuestion(
   view: AdminView,
   question: ParsedQuestion,
@@ -169,8 +172,8 @@ function* countOf(
   wanted: ReadonlySet<SessionId>,
 ): Generator<string, ReadonlyMap<SessionId, number>> {
   const counts = new Map<SessionId, number>()
-  // An idle dashboard page sends a query for zero rows, just to see whether the member still
-  // answers. Skip the counting for such a query.
+  // Don't count anything if no session is wanted. An idle dashboard page sends queries for zero
+  // rows, just to see whether the member still answers.
   if (wanted.size === 0) return counts
   let seen = 0
   for (const [session, paths] of groups) {

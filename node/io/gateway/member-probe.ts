@@ -102,8 +102,8 @@ export class MemberProbe {
 
   /**
    * Returns the URLs at which a browser can reach the AdminServers. Observers without a `server.N`
-   * line are left out. Users type passwords into the dashboard, so the dashboard must never switch
-   * to an address that isn't in the configuration.
+   * line are left out, because their addresses aren't in the configuration. The dashboard must
+   * never switch to such an address, because users type passwords into it.
    */
   pageUrls(): readonly string[] {
     const members = this.#view.quorum()?.members ?? []
@@ -176,9 +176,9 @@ export class MemberProbe {
     const [monitor, zabState, disk, observers] = await Promise.all(
       commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )
-    // Check the id in the answers. If several members share a machine, a different member may be
-    // listening at this address. A member without a leader reports its id only in the answer to
-    // `disk`.
+    // Check that the answers come from the expected member. If several members share a machine, a
+    // different member may be listening at this address. Look at two answers, because a member
+    // without a leader reports its id only in the answer to the command `disk`.
     const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
       id => id === undefined || id === known.id,
     )
@@ -250,10 +250,10 @@ export class MemberProbe {
   }
 
   /**
-   * Returns a member's client address. If its `server.N` line has a wildcard such as 0.0.0.0, we
-   * use its quorum host. If the line has no client address, we assume that the member uses the same
-   * `clientPort` as we do. Two members on one machine can't use the same port, so we don't guess
-   * for them.
+   * Returns a member's client address. If the address in its `server.N` line is a wildcard such as
+   * 0.0.0.0, we use the host of its quorum address. If the line has no client address, we assume
+   * that the member uses the same `clientPort` as we do. That can't be true of all members that
+   * share a machine, so for such a member we return undefined.
    */
   #clientAddressOf(member: MemberView): HostAndPort | undefined {
     const { id, clientAddress, quorumAddresses } = member

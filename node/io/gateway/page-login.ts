@@ -1,6 +1,6 @@
 /**
- * The dashboard's log-in. Browsers ask the user for the password (HTTP Basic). Some do not send it
- * when they open a WebSocket, so a cookie is set as well.
+ * The dashboard's login. Browsers ask the user for the password (HTTP Basic). Some browsers don't
+ * send the password when they open a WebSocket, so the member also sets a cookie.
  */
 import { createHash, createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'

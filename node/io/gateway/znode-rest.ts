@@ -251,8 +251,8 @@ function send(request: IncomingMessage, response: ServerResponse, answer: Answer
   const { status, body = new Uint8Array(0), stat } = answer
   const isValue = body instanceof Uint8Array
   const bytes = isValue ? body : Buffer.from(`${JSON.stringify(body)}\n`)
-  // Any client can write a value, including HTML with scripts. So tell browsers not to run a value
-  // as if it were a page of the dashboard.
+  // Any client can store HTML with scripts as a znode's value. So tell browsers not to run such a
+  // value as if it were a page of the dashboard.
   response.setHeader('Content-Security-Policy', "default-src 'none'; sandbox")
   response.setHeader('X-Content-Type-Options', 'nosniff')
   response.setHeader('Cache-Control', 'no-store')

@@ -183,7 +183,7 @@ export class ZnodeSession implements Transport {
 
   #answered(xid: number, err: number, body: Reader): void {
     this.#partialBytes = 0
-    // The member closes the connection after this reply.
+    // After a failed authentication, the member closes the connection.
     if (xid === Xid.auth && err !== ErrorCode.ok) this.#fail(ErrorCode.authFailed)
     const take = this.#waiting.get(xid)
     this.#waiting.delete(xid)

@@ -54,8 +54,8 @@ export class AdminGuard {
 
   /**
    * Checks whether the request comes from a user or program on this machine. A request from a web
-   * page counts as local only if the page belongs to this member, because a local browser may also
-   * show pages of other sites.
+   * page counts as local only if this member served the page. A browser on this machine may also
+   * show pages of other sites, which must not be trusted.
    */
   isLocal(request: IncomingMessage): boolean {
     if (!isLocal(request) || isFromElsewhere(request)) return false
@@ -111,8 +111,8 @@ export function callerAddress(
 const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'] as const
 
 /**
- * Whether the client is on this machine. A local client may also connect to the machine's own
- * address, in which case the remote address equals the local one.
+ * Whether the client is on this machine. That is the case if its address is a loopback address, or
+ * is the same address that it has connected to.
  */
 export function isLocal({ headers, socket }: IncomingMessage): boolean {
   if (FORWARDED.some(name => headers[name] !== undefined)) return false

@@ -30,13 +30,15 @@ import { parseUrl } from './parse-url.ts'
 export interface AdminServerOptions extends AdminGuardOptions {
   readonly clock: Clock
   readonly log: Log
-  /** Limits how long an answer may occupy the event loop at a time. */
+  /**
+   * Splits the work on a long answer into short slices, so that it doesn't block the event loop.
+   */
   readonly slices: Slices
   /** Only set for a member in a pod. */
   readonly pod?: PodFacts | undefined
   /** `admin.commandURL`, such as `/commands`. */
   readonly commandUrl: string
-  /** The dashboard's gateway, if it shares the port. */
+  /** Serves the dashboard. It is set only if the dashboard uses the AdminServer's port. */
   readonly gateway?: Gateway | undefined
 }
 
@@ -66,7 +68,7 @@ const METHOD_ANSWERS: ReadonlyMap<string, number> = new Map([
 ])
 const ALLOWED_METHODS = 'GET, HEAD, POST, OPTIONS'
 
-/** Handles requests, for plain and TLS servers. */
+/** Handles the AdminServer's HTTP requests, whether or not they use TLS. */
 class AdminHttp {
   readonly #options: AdminServerOptions
   readonly #guard: AdminGuard
@@ -115,7 +117,8 @@ class AdminHttp {
       return this.#runSnapshotCommand(name, operation, request, response, query)
     const { view } = this.#options
     const known = findCommand(name)
-    // Like Apache, answer that the server is not ready before checking the method.
+    // If the server isn't ready and the command also doesn't accept POST, report that the server
+    // isn't ready, as Apache does.
     const isReady = known === undefined || !known.needsServer || view.isServing()
     if (known !== undefined && isReady && method === 'POST') {
       return sendAnswer(response, 500, name, `${name} does not accept POST`)
@@ -131,7 +134,8 @@ class AdminHttp {
 
   /**
    * Returns a refusal if a request from another machine lacks credentials or exceeds the rate
-   * limit. Only local callers may reset statistics and change settings without credentials.
+   * limit. It applies to commands that reset statistics or change settings. Callers on this machine
+   * need no credentials for those.
    */
   #refuseRemote(name: string, request: IncomingMessage): Refusal | undefined {
     if (this.#guard.isLocal(request)) return undefined
@@ -265,8 +269,8 @@ class AdminHttp {
       }
     }
     await pipeline(Readable.from(bytes()), response).catch((error: unknown) => {
-      // A client that has received the whole snapshot may close the connection before this side
-      // notices the end.
+      // Ignore the error if the whole snapshot was sent. The client may close the connection as
+      // soon as it has the last byte, before we have ended the response.
       if (leftBytes > 0) throw error
     })
   }

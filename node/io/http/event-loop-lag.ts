@@ -1,7 +1,7 @@
 /**
- * Delays of the event loop, as gauges with prom-client's names. prom-client resets its gauges at
- * every collection, so several scrapers would each see only a part. Our gauges cover the whole
- * `ScrapeWindow`.
+ * Reports the delays of the event loop, with the gauge names that the prom-client library uses.
+ * prom-client resets its gauges at every scrape, so with several scrapers each would miss some
+ * delays. Our gauges cover the last minute or more instead (see `ScrapeWindow`).
  */
 import { Summary } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'

@@ -51,7 +51,8 @@ export async function listenTls(
   })
   const running = await listen(front, host, port)
   // `front` listens on the port and passes its connections to `server`, which never listens itself.
-  // Emit the event by hand, because Node.js starts its check for slow requests only at this event.
+  // So emit `listening` by hand. Without that event, Node.js wouldn't enforce the server's timeouts
+  // for slow requests.
   server.emit('listening')
   return {
     port: running.port,
@@ -73,16 +74,19 @@ function close(server: Server | HttpServer): Promise<void> {
 
 /**
  * Like `createServer` of node:http, but pipelined requests (sent without waiting for answers) are
- * executed one after the other. So they take effect in order, and no further answers are produced
- * for a client that doesn't read. The `upgrade` event fires only for requests that `isUpgraded`
- * accepts. Other requests for an upgrade get an ordinary response.
+ * executed one after the other. So they take effect in order. Also, answers can't pile up if a
+ * client stops reading them.
+ *
+ * The `upgrade` event fires only for requests that `isUpgraded` accepts. Other requests for an
+ * upgrade get an ordinary response.
  */
 export function createHttpServer(
   onRequest: RequestListener,
   isUpgraded: (request: IncomingMessage) => boolean = () => false,
 ): HttpServer {
-  // Don't `import` node:http, because an import reads all exports of the module. One of them is a
-  // getter that loads the whole fetch client, so each start would take 28 ms here instead of 2.
+  // Don't `import` node:http, because an import reads all exports of the module. One export is a
+  // getter that loads Node's whole `fetch` implementation. Loading the module would then take 28 ms
+  // instead of 2.
   const http = process.getBuiltinModule('node:http')
   return http.createServer({ shouldUpgradeCallback: isUpgraded }, (request, response) => {
     // With pipelined requests, Node.js assigns the socket to a response only after the previous

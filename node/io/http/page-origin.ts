@@ -39,10 +39,10 @@ export function originRefusal(
   const at = parseUrl(`http://${headers.host ?? ''}`)
   if (at === null) return 'the Host header names no host'
   const name = at.hostname.replace(/\.$/, '')
-  // With DNS rebinding, an attacker makes their own host name resolve to this member, so their
-  // pages pass the origin check. TLS prevents that, because the browser compares the name with the
-  // certificate. A log-in prevents it too, because browsers don't send the credentials to another
-  // host name.
+  // Guard against DNS rebinding. In that attack, the attacker makes their own host name resolve to
+  // this member, so that their pages pass the origin check. TLS prevents the attack, because the
+  // browser compares the name with the certificate. Requiring a log-in prevents it too, because
+  // browsers don't send a user's credentials to another host name.
   const isProven = hasLogin || 'encrypted' in socket || isIP(name.replace(/^\[|\]$/g, '')) !== 0
   const isOwn = (): boolean => names().some(own => own.toLowerCase() === name)
   if (!isProven && !INTERNAL.test(name) && !isOwn()) {
@@ -61,8 +61,8 @@ export function originRefusal(
     return page !== null && parseUrl(`${page.protocol}//${host.trim()}`)?.host === page.host
   }
   if (page?.host === at.host || proxyNames.some(isPage)) return undefined
-  // Behind a proxy, `X-Forwarded-Host` is the host name that the browser used. Check that name for
-  // DNS rebinding too.
+  // Behind a proxy, `X-Forwarded-Host` is the host name that the browser used. Repeat the checks
+  // with that name, because it could be the result of DNS rebinding too.
   if (isPage(forwarded)) {
     return originRefusal({ headers: { host: forwarded.trim() }, socket: {} }, names, hasLogin)
   }

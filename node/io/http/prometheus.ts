@@ -107,7 +107,9 @@ export class PrometheusExporter implements PrometheusView {
     for (const family of this.#process) yield* family.samples
   }
 
-  /** Collects metrics of the process. `processSamples` returns them until the next collection. */
+  /**
+   * Collects the current metrics of the process, and stores them for `processSamples` to return.
+   */
   async collect(): Promise<void> {
     const families: Family[] = []
     for (const { name } of this.#registry.getMetricsAsArray()) {
@@ -238,8 +240,8 @@ function garbageFamily(pauses: Family): Family {
 }
 
 /**
- * Formats a family of metrics. Its HELP and TYPE lines are omitted if `names` selects none of its
- * samples.
+ * Formats a family of metrics. If `names` isn't empty, only the samples with those names are
+ * included. If that leaves no samples, the HELP and TYPE lines are omitted too.
  */
 function* familyText({ name, help, type, samples }: Family, names: ReadonlySet<string>): Pieces {
   const head = `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`

@@ -1,7 +1,8 @@
 /**
- * The time window for the quantiles of a scrape: the last minute, or the time since the previous
- * scrape if that is longer. So even with several scrapers, each one sees every observation if it
- * scrapes at least once a minute. If there is only one scraper, it may scrape less often.
+ * Decides which period the quantiles in a Prometheus scrape cover. This window is the last minute,
+ * or the time since the previous scrape if that is longer. So a single scraper misses no
+ * measurements, even if it scrapes less than once a minute. If there are several scrapers, each
+ * must scrape at least once a minute to miss none.
  */
 import type { Summary, SummaryMark } from '../../../lib/base/metrics.ts'
 
@@ -23,8 +24,8 @@ export class ScrapeWindow {
   #scrapedStep = Number.POSITIVE_INFINITY
 
   /**
-   * Returns the summary's distribution as it was saved at the start of the window. Returns
-   * undefined if the window starts before the first saved distribution.
+   * Returns the copy of the summary's distribution that was saved at the start of the window.
+   * Returns undefined if no copy is that old.
    */
   begin(summary: Summary): SummaryMark | undefined {
     const first = this.#firstStep
@@ -52,9 +53,9 @@ export class ScrapeWindow {
   }
 
   /**
-   * Saves a copy of the summary's current distribution, which we call a mark. Of the older marks,
-   * it keeps only the one at the start of the window, and those from the last minute. The window
-   * may later start at one of those.
+   * Saves a mark, which is a copy of the summary's current distribution. Also drops the older marks
+   * that are no longer needed. It keeps the mark at which the window starts now, and the marks from
+   * the last minute, because the window may later start at any of them.
    */
   #mark(summary: Summary): void {
     const first = this.#firstStep

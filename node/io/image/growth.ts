@@ -13,9 +13,9 @@ import { listFolder } from './list-folder.ts'
 const ANSWER_MS = 3000
 
 /**
- * Checks whether this member has no data while another member in its configuration still runs
- * standalone. If so, the returned config makes this member wait for all voters before it elects a
- * leader.
+ * Returns the config to start with. If this member has no data while another configured member
+ * still runs standalone, the result makes this member wait for all voters before it elects a
+ * leader. Otherwise the config is returned unchanged.
  */
 export async function deferToStandalone(config: Config): Promise<Config> {
   const { quorum, client } = config

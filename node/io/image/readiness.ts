@@ -49,8 +49,8 @@ function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): 
     ['secureClientPort', client.secure],
   ] as const) {
     if (address === undefined) continue
-    // Imitate Java: if only a port is configured, the wildcard address appears both before and
-    // after the slash.
+    // Imitate how Java prints an address, as `name/address`. If the configuration gives only a
+    // port, the name is the wildcard address too.
     const name = isAnyHost(address.host) && configured(config, key) ? address.host : ''
     log.info(`binding to port ${name}/${address.host}:${address.port}`)
   }

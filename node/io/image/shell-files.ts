@@ -26,8 +26,8 @@ export function shellFilesIn(folder: string): readonly string[] {
 
 /**
  * Runs zookeeper-env.sh and java.env, and returns the environment with the Java flags that they
- * set. The files are run only in our images that are drop-in replacements for other ZooKeeper
- * images. Other images may have no shell. Throws ConfigError.
+ * set. This happens only in the zkcluster images that are drop-in replacements for Bitnami's or the
+ * official image. Elsewhere there may be no shell. Throws ConfigError.
  */
 export function withShellFiles(
   environment: Environment,

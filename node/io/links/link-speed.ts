@@ -4,8 +4,8 @@
  */
 const SLOW_BYTES_PER_MS = 25_000
 /**
- * The speed isn't evaluated until the sender has waited this long for the socket in total. A
- * shorter wait could also be caused by a busy event loop.
+ * A link can count as slow only after writes to its socket have waited this long in total. A
+ * shorter wait may be due to a busy event loop rather than a slow link.
  */
 const JUDGED_AFTER_MS = 50
 

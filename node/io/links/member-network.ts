@@ -1,4 +1,6 @@
-/** The Network between members: the links of the quorum port, and those of the election port. */
+/**
+ * Implements `Network`, the connections between members on the quorum port and the election port.
+ */
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'

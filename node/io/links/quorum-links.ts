@@ -1,6 +1,7 @@
 /**
- * Links on the quorum port (quorum.md "Packet types", 6): a leader accepts them, a learner opens
- * one. All packets sent in a turn of the event loop leave in one write per link.
+ * Manages the links on the quorum port (quorum.md "Packet types", 6). A leader accepts links, and a
+ * learner opens one. The packets that are queued for a link during one turn of the event loop are
+ * sent in a single write.
  */
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
@@ -103,9 +104,9 @@ export class QuorumLinks {
   }
 
   /**
-   * Like `closeAll`, but waits briefly until the other sides have closed too. If the process exited
-   * sooner, its connections would be reset, and a busy leader would never read the packet in which
-   * this member returns its lease.
+   * Like `closeAll`, but waits briefly until the other sides have closed too. A member that stops
+   * sends a last packet to give up its lease. If the process exited at once, its connections would
+   * be reset, and a busy leader would never read that packet.
    */
   async finish(): Promise<void> {
     const signal = AbortSignal.timeout(FINISH_MS)
@@ -276,9 +277,9 @@ export class QuorumLinks {
     if (!isInfo || data === null) return
     const { features, processId, serverId } = readLearnerInfo(data)
     const id = Number(serverId)
-    // An archiver is an observer with a negative id. Two things distinguish it from other
-    // observers. Unlike Apache's observers, it announces features. Unlike zkcluster's members, it
-    // sends no process id.
+    // Recognise an archiver, which connects as an observer with a negative id. It announces
+    // features, which Apache's observers don't. And it sends no process id, which tells it apart
+    // from zkcluster's members.
     const isArchiver =
       type === PacketType.observerInfo && id < 0 && features !== 0 && processId === undefined
     if (isArchiver) {

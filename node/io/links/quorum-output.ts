@@ -22,8 +22,8 @@ import { LinkSpeed } from './link-speed.ts'
 import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
 
 /**
- * Limit for data that a learner has not read. Above it, the link closes, and the learner must
- * reconnect. A member with little memory has a lower limit.
+ * The maximum amount of data that may queue up for a learner that isn't reading. Above this limit,
+ * the link closes, and the learner must reconnect. A member with little memory has a lower limit.
  */
 const UNSENT_MAX_BYTES: number = 256 << 20
 /**
@@ -56,8 +56,8 @@ interface OutputEvents {
 }
 
 /**
- * Transactions to send later. They are kept as bytes, since thousands of entry objects would
- * need more memory.
+ * Past transactions that are waiting to be sent to a learner. They are stored as encoded packets,
+ * because thousands of entry objects would need more memory.
  */
 interface History {
   readonly packets: Uint8Array
@@ -72,9 +72,9 @@ export class QuorumOutput {
   readonly #speed = new LinkSpeed()
   #out = new Writer(OUTPUT_START_BYTES)
   /**
-   * The chunks that the next write sends before the contents of `#out`. The data of a large packet
-   * isn't copied into `#out`, but becomes a chunk of its own. The bytes that were buffered before
-   * that data become a chunk too, which keeps the order.
+   * Byte ranges that the next write sends first, before the contents of the buffer `#out`. The data
+   * of a large packet is added to this list instead of being copied into `#out`. To keep the order,
+   * whatever `#out` holds at that point is moved to this list first.
    */
   readonly #pieces: Uint8Array[] = []
   /**
@@ -163,8 +163,9 @@ export class QuorumOutput {
       socket.cork()
       for (const piece of this.#pieces.splice(0)) socket.write(piece)
     }
-    // If the bytes have to wait in the socket's queue, copy them. A view would keep the whole
-    // buffer in memory, which may be a hundred times as large.
+    // If the socket already has a queue, these bytes will have to wait, so pass it a copy. `view`
+    // would keep the whole output buffer in memory, which may be a hundred times as large as the
+    // bytes.
     const mustWait = socket.writableLength > 0
     socket.write(mustWait ? Buffer.from(view) : view)
     if (hasPieces) socket.uncork()
@@ -297,7 +298,10 @@ function bytesOf(waiting: QuorumPacket | History): number {
   return isHistory(waiting) ? waiting.packets.length : (waiting.data?.length ?? 0)
 }
 
-/** Size of PROPOSAL and COMMIT without the transaction. */
+/**
+ * The combined size of a PROPOSAL and a COMMIT packet, not counting the transaction in the
+ * PROPOSAL.
+ */
 const PACKETS_BYTES = 40
 
 function packetsOf(entries: readonly Entry[]): Uint8Array {
@@ -311,8 +315,8 @@ function packetsOf(entries: readonly Entry[]): Uint8Array {
 }
 
 /**
- * A fast compression level for histories. Their entries are small and similar, so the default level
- * would save little more.
+ * A fast compression level for the past transactions that are sent to a learner. Transactions are
+ * small and similar to each other, so the default level wouldn't compress them much better.
  */
 const QUICK = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 

@@ -1,7 +1,8 @@
 /**
- * Splits the input of a quorum link into packets and snapshots. After SNAP, a tree and its
- * signature follow, which are not packets (quorum.md "DIFF, TRUNC or SNAP"). Between members of
- * this implementation, a tree and the packets of a history may arrive in compressed blocks.
+ * Splits the input of a quorum link into packets and snapshots. A SNAP packet is followed by a tree
+ * and a fixed end marker (the signature), which aren't framed as packets (quorum.md "DIFF, TRUNC or
+ * SNAP"). A zkcluster leader may send the tree, or the packets with past transactions, in
+ * compressed blocks.
  */
 import zlib from 'node:zlib'
 import type { Zxid } from '../../../lib/wire/ids.ts'
@@ -53,8 +54,8 @@ export class QuorumReceiver {
   }
 
   /**
-   * True if the last chunk completed no packet or snapshot. For example, the chunk was only
-   * appended to a large packet that is still incomplete, which takes hardly any time.
+   * True if the last chunk of input didn't complete a packet or snapshot. Such a chunk is typically
+   * just appended to a large, incomplete packet, which takes hardly any time.
    */
   get isCollecting(): boolean {
     return this.#isCollecting

@@ -4,11 +4,11 @@ import { countNewConnection } from '../clock.ts'
 import { IP_STACK, resolveMember } from './member-lookup.ts'
 
 /**
- * Returns the `host` option for `listen` of node:net. For 0.0.0.0 it returns undefined, which means
- * all IPv4 and IPv6 addresses, as in Java. For a name with both kinds of address, such as
- * localhost, it returns the first IPv4 address. Java would listen on that address too, and it is
- * the one that other members connect to. Resolved names are cached, so a newly elected leader can
- * open its port without DNS. Rejects if the name doesn't exist.
+ * Returns the `host` option to pass to `server.listen`. For 0.0.0.0 it returns undefined, which
+ * means all IPv4 and IPv6 addresses, as in Java. For a name that has both IPv4 and IPv6 addresses,
+ * such as localhost, it returns the first IPv4 address. Java would choose the same address, and
+ * other members connect to it. Resolved names are cached, so a newly elected leader can open its
+ * port without DNS. Rejects if the name doesn't exist.
  */
 export async function bindHost(host: string): Promise<string | undefined> {
   if (IP_STACK.isIpv4Only && isAnyHost(host)) return ANY_HOST

@@ -6,10 +6,10 @@ import type { Socket } from 'node:net'
 import { maxDescriptors } from '../process/system-info.ts'
 
 /**
- * How many file descriptors each kind of connection must leave free. The process itself uses 30 to
- * 40. As descriptors run out, client connections are refused first, so that probes and monitoring
- * can still connect over HTTP. HTTP connections are refused next, so that other members can still
- * connect.
+ * For each kind of connection, the number of file descriptors that must stay free after one is
+ * accepted. The process itself needs between 30 and 40. As descriptors run out, client connections
+ * are refused first, so that probes and monitoring can still connect over HTTP. HTTP connections
+ * are refused next, so that other members can still connect.
  */
 export const LEFT_BY = { clients: 96, http: 80, members: 64 } as const
 

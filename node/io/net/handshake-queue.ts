@@ -15,9 +15,10 @@ export class HandshakeQueue {
     const begin = this.#waiting.shift()
     this.#isRoundUsed = begin !== undefined
     if (begin === undefined) return
-    // Report the handshake as a newly accepted connection, so that the `FairQueue` pauses its work
-    // to let the event loop run. Each waiting handshake needs its own iteration of the event loop,
-    // just like a connection in the listen backlog.
+    // Count the handshake as a new connection, which makes the scheduler of client requests
+    // (`FairQueue`) pause and let the event loop run. The pause is needed because only one
+    // handshake begins per iteration of the event loop. The same is true of accepting connections
+    // from the listen backlog.
     countNewConnection()
     setImmediate(this.#beginNext)
     begin()

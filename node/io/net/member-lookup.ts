@@ -1,4 +1,7 @@
-/** The system's resolver, behind one cache for the process (`node/links/name-cache.ts`). */
+/**
+ * Resolves the host names of members with the system's resolver. The whole process shares one cache
+ * of the answers (`node/links/name-cache.ts`).
+ */
 import dns from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { NameCache } from '../../links/name-cache.ts'

@@ -16,10 +16,10 @@ import { collectYoung } from '../process/garbage.ts'
 const COLLECTED_EVERY_BYTES: number = 4 << 20
 
 /**
- * The number of sockets that are accepted between two garbage collections. In Node.js, even a
- * closed socket survives a collection of the young generation, and V8 has to copy every object that
- * survives. With rarer collections, V8 would copy thousands of sockets at once, and all clients
- * would wait tens of milliseconds.
+ * A garbage collection is triggered each time this many sockets have been accepted. In Node.js,
+ * even a closed socket survives a collection of the young generation, and V8 has to copy every
+ * object that survives. If collections were less frequent, V8 would copy thousands of sockets at
+ * once, and all clients would wait tens of milliseconds.
  */
 const COLLECTED_EVERY_SOCKETS = 128
 
@@ -27,7 +27,10 @@ const COLLECTED_EVERY_SOCKETS = 128
 let receivedBytes = 0
 let acceptedSockets = 0
 
-/** Counts a read. Call this once its bytes have been handled. */
+/**
+ * Counts the bytes of one read from a socket, and may trigger a garbage collection. Call this after
+ * the bytes have been handled.
+ */
 export function countRead(sizeBytes: number): void {
   receivedBytes += sizeBytes
   if (receivedBytes >= COLLECTED_EVERY_BYTES) collect()

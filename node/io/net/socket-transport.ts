@@ -7,9 +7,9 @@ import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 /** How long a client may take to read its last replies after the end of its session. */
 const LAST_WORDS_MS = 10_000
 /**
- * The size of the buffer in which short pieces of output are gathered while they wait. A socket
- * needs a few hundred extra bytes for each queued piece, which is more than a whole watch
- * notification.
+ * The size of the buffer in which short pieces of output are joined while they wait to be sent.
+ * Queuing each piece separately would cost the socket a few hundred extra bytes per piece, which is
+ * more than the size of a watch notification.
  */
 const GATHERED_BYTES = 16 << 10
 /**
@@ -52,9 +52,9 @@ export class SocketTransport implements Transport {
   send(bytes: Uint8Array, length: number): boolean {
     const socket = this.#socket
     if (!socket.writable) return true
-    // Collect small outputs in a buffer, but only if the socket is waiting for 'drain' or
-    // `#backlog` is being written. The buffer is sent when that has finished. At any other time,
-    // nothing would trigger sending it.
+    // Collect small outputs in a buffer while the socket is waiting for 'drain' or `#backlog` is
+    // being written. The end of that wait is what triggers sending the buffer. So don't collect
+    // output at other times, because it could remain unsent.
     if ((socket.writableNeedDrain || this.#backlog !== undefined) && length < GATHERED_BYTES) {
       this.#gather(bytes, length)
       return true
@@ -62,8 +62,8 @@ export class SocketTransport implements Transport {
     this.#passOn()
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, length)
     if (socket.writableLength > 0 && length < Math.max(GATHERED_BYTES, bytes.length / 2)) {
-      // The bytes have to wait in the socket's queue. Copy them, because a view would keep the
-      // whole buffer in memory.
+      // The bytes have to wait in the socket's queue. Copy them, because `view` would keep the
+      // whole of `bytes.buffer` in memory while they wait.
       this.#write(Buffer.from(view))
       return true
     }
@@ -140,9 +140,9 @@ export class SocketTransport implements Transport {
       this.#backlogBytes += bytes.length
       if (!isSlicing) this.#writeBacklog(this.#writeMaxBytes)
     } else if (queuedBytes >= SMALL_OUTPUT_BYTES) {
-      // When memory is short, the connection may be paused until this output has been sent. The
-      // output may be too small to cause a 'drain' event, so use a callback to learn when it has
-      // been sent.
+      // When memory is short, the connection may be paused until `bytes` has been sent. We can't
+      // rely on 'drain' to learn when that is, because a small write doesn't cause that event. So
+      // pass a callback.
       socket.write(bytes, this.#written)
     } else socket.write(bytes)
   }

@@ -1,7 +1,8 @@
 /**
- * Lets the member trigger garbage collections itself. V8 schedules collections based only on the
- * size of its own heap. Between collections, unused buffers pile up outside that heap. Even after
- * they are freed, the C library doesn't return their memory to the system.
+ * Lets the member trigger garbage collections itself. V8's own collections can come too late,
+ * because V8 schedules them based only on the size of its heap. Between collections, unused buffers
+ * pile up outside that heap. And once they have piled up, the C library keeps their memory even
+ * after they are freed.
  */
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -49,8 +50,8 @@ export function limitYoung(maxBytes: number): void {
 
 function collect(options: NodeJS.GCOptions): void {
   if (collector === undefined) {
-    // The flag affects only contexts that are created afterwards, so `gc` has to be taken from a
-    // new context.
+    // `--expose-gc` affects only V8 contexts that are created after it is set. So take the `gc`
+    // function from a new context.
     setFlagsFromString('--expose-gc')
     collector = runInNewContext('gc') as NodeJS.GCFunction
     setFlagsFromString('--no-expose-gc')

@@ -31,8 +31,8 @@ export async function healthProblem(
   try {
     ports = ownPorts(args, environment)
   } catch (error) {
-    // A member can't have started with an invalid configuration either, so report the error as the
-    // health problem.
+    // The configuration is invalid, so the member can't have started. Report the configuration
+    // error as the health problem.
     return (error as Error).message
   }
   const { admin, plain } = ports
@@ -50,7 +50,8 @@ export async function healthProblem(
 }
 
 /**
- * Command-line words that only start a member. They aren't among the arguments that configure it.
+ * The words on the container's command line that merely say to start a member. They are removed to
+ * get the arguments that configure the member.
  */
 const STARTERS: ReadonlySet<string> = new Set(['zkServer.sh', 'start-foreground'])
 
@@ -83,9 +84,9 @@ export function containerArguments(
   }
   const place = words.findIndex(word => basename(word) === basename(program))
   const args = place === -1 ? [] : words.slice(place + 1)
-  // The first argument may name another program, as in `docker run IMAGE bash`. Our process then
-  // replaces itself with that program, but the container's init process still shows our original
-  // command line. No member runs in that case, so return no arguments.
+  // The first argument may name another program, as in `docker run IMAGE bash`. The image's entry
+  // point then runs that program instead of a member, although the container's init process still
+  // shows the entry point on its command line. Return no arguments in that case.
   const [first = ''] = args
   return STARTERS.has(first) || programNamed(first) === undefined ? args : []
 }

@@ -1,6 +1,6 @@
 /**
- * Loads a member's configuration: from a file, arguments, the image's environment, or
- * laptop defaults.
+ * Loads a member's configuration from a file, from arguments or from the container's environment
+ * variables. It can also use the defaults for local development.
  */
 import { readFileSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -205,9 +205,9 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
       makeDirs(dirname(file.path))
       writeWhole(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
     } catch (error) {
-      // The container may be read-only, or run as a user that cannot write to /conf. Ignore that
-      // error for zoo.cfg. The member doesn't need that file, because it can generate the content
-      // again at each start.
+      // The container's file system may be read-only, or its user may not be allowed to write to
+      // /conf. Ignore those errors if the file is zoo.cfg. The member doesn't need zoo.cfg on disk,
+      // because it can generate the content again at each start.
       const { code } = error as NodeJS.ErrnoException
       if ((code !== 'EROFS' && code !== 'EACCES') || file.path !== config.configPath) throw error
     }

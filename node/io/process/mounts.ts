@@ -1,8 +1,8 @@
 /**
- * A disk with the option `nofail` or `_netdev` may be mounted after the member has been started.
- * Until then its mount point is an empty folder, in which a server would start a new, empty tree.
- * The mount would later hide those files. So a start waits for the disks that this machine is
- * configured to mount.
+ * Makes a starting member wait for the disks that this machine is configured to mount. A disk with
+ * the mount option `nofail` or `_netdev` may be mounted after the member has been started. Until
+ * then its mount point is an empty folder, in which the member would create a new, empty tree. The
+ * mount would later hide the files of that tree.
  */
 import { readdirSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
@@ -43,7 +43,7 @@ export async function awaitMounts(args: readonly string[]): Promise<boolean> {
 
 /**
  * Returns a message if the disk for zoo.cfg or for the data isn't mounted, and otherwise undefined.
- * Tests pass another `root`.
+ * `root` is the directory under which system files are read. Only tests change it.
  */
 export function mountProblem(args: readonly string[], root: string = '/'): string | undefined {
   const absent = absentMounts(root)
@@ -97,8 +97,9 @@ function pointsIn(table: string): readonly string[] {
 }
 
 /**
- * The paths of zoo.cfg and of the data. We read only these keys from zoo.cfg, because loading the
- * whole configuration needs `myid`, which is on the data disk.
+ * Returns the paths of zoo.cfg and of the data directories. We read only the keys `dataDir` and
+ * `dataLogDir` from zoo.cfg. Loading the whole configuration would need `myid`, which is on the
+ * data disk.
  */
 function pathsOf([zooCfg, dataDir]: readonly string[]): readonly string[] {
   if (dataDir !== undefined) return [join(dataDir, 'version-2')]

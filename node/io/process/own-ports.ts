@@ -51,9 +51,9 @@ export function ownPorts(
 }
 
 /**
- * Returns the address that is configured by `key` and its companion key, such as
- * `clientPortAddress`. If `key` isn't set, returns the client address that all `server.N` lines
- * have in common.
+ * Returns the address that zoo.cfg configures with `key` and the matching address key, for example
+ * `clientPort` and `clientPortAddress`. If `key` isn't set, returns the client address that all
+ * `server.N` lines have in common.
  */
 function addressOf(
   entries: ReadonlyMap<string, string>,

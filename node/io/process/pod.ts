@@ -268,9 +268,9 @@ function isAbsent(error: unknown): boolean {
 }
 
 /**
- * Reads the dynamic file that zoo.cfg names. The path may be outdated if the disk has been moved,
- * so we look for a file with that name next to zoo.cfg. We also look next to `myid`, which is where
- * the first server of Pravega's operator keeps it.
+ * Reads the dynamic configuration file that zoo.cfg names. The path may be outdated if the disk has
+ * been moved, so we look for a file with that name next to zoo.cfg. We also look next to `myid`,
+ * because Pravega's operator puts the file there on its first server.
  */
 function readDynamic(data: string, zooCfg: string | undefined): string | undefined {
   const name = /^dynamicConfigFile=.*?([^/\n]+)$/m.exec(zooCfg ?? '')?.[1]

@@ -54,9 +54,9 @@ export class ProcessMemory implements SystemMemory {
   }
 
   /**
-   * Returns the memory use of the process. If that is near `safeBytes`, garbage is collected first.
-   * V8 can't make that decision itself: it looks only at its own heap, and doesn't know how much
-   * memory a large tree takes.
+   * Returns the memory use of the process. If that is near `safeBytes`, this method collects
+   * garbage first. V8 can't tell by itself that memory is short. It looks only at its own heap, and
+   * doesn't know how much memory a large tree takes.
    */
   usedBytes(safeBytes: number): number {
     // V8 sizes its young generation from its heap limit. If that limit is above `safeBytes`, the
@@ -68,7 +68,8 @@ export class ProcessMemory implements SystemMemory {
     if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
     collectOld()
     // Collect a second time. V8 frees dead buffers on another thread, and the second collection
-    // waits for that thread, which makes the measurement below accurate.
+    // waits until that thread has finished. Without the wait, the measurement below could still
+    // count those buffers.
     collectYoung()
     // When the heap shrinks, V8 keeps the unused pages in a pool, where the tree can't use them.
     // `collectAll` releases them.

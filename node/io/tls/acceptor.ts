@@ -180,19 +180,18 @@ class Acceptor {
   }
 
   /**
-   * Starts a handshake. The secure context is assigned to the server's private field, because
-   * `setSecureContext` drops the option `allowPartialTrustChain`. Without that option, a client
-   * could connect only if its certificate chain led to a trusted root CA.
+   * Starts a handshake. We assign the secure context directly to a private field of Node.js's TLS
+   * server, because `setSecureContext` would drop the option `allowPartialTrustChain`. Without that
+   * option, a client could connect only if its certificate chain led to a trusted root CA.
    */
   #handshake(socket: Socket, hello: Buffer): void {
     const { options, config } = this.#credentials
     // Check for renewed certificates at each handshake, instead of subscribing to changes. We
     // couldn't end such a subscription, because no event tells us when the port has closed.
     if (this.#options !== options) this.#use(options)
-    // Use TLS 1.2 if weak certificates are allowed and the client offers that version. A Java
-    // client sends a certificate that is signed with SHA-1 only if the server lists SHA-1 as
-    // acceptable. With TLS 1.3, OpenSSL doesn't list SHA-1, so the client would send no
-    // certificate.
+    // Use TLS 1.2 if weak certificates are allowed and the client offers that version. This is for
+    // Java clients whose certificate is signed with SHA-1. Such a client sends its certificate only
+    // if the server lists SHA-1 as acceptable, and OpenSSL doesn't list it with TLS 1.3.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
     this.#server.emit('connection', socket)

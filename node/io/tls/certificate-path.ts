@@ -183,8 +183,8 @@ export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
 function issuerError(path: Path, at: number): string | undefined {
   const issuer = path[at]!
   const facts = factsOf(issuer)
-  // X.509 before version 3 has no field that marks a CA, so a trusted self-signed certificate of
-  // that kind counts as a CA.
+  // X.509 versions before 3 have no field that marks a CA. So a certificate of such a version
+  // counts as a CA if it is trusted and self-signed.
   const isOldRoot = at === path.length - 1 && facts.version < 3 && issuer.subject === issuer.issuer
   if (!issuer.ca && !isOldRoot) return 'is no authority'
   const below = path.slice(1, at).filter(({ subject, issuer: by }) => subject !== by).length

@@ -42,8 +42,9 @@ export class PeerCertificates {
     const { strength, weakKey, authorities } = this.#trust
     const shown = issuersOf(certificate)
     if (socket.authorized) {
-      // If the configuration allows weak certificates, OpenSSL checks no strength at all, and even
-      // accepts insecure signature algorithms. So in that case we apply Java's limits ourselves.
+      // If the configuration allows weak certificates, OpenSSL doesn't check their strength at all,
+      // and even accepts insecure signature algorithms. In that case, we check here that they are
+      // at least as strong as Java requires.
       if (strength !== AS_JAVA) return undefined
       const own = [certificate, ...shown].filter(
         each => !authorities.some(ca => isSameCertificate(ca, each)),
@@ -60,8 +61,8 @@ export class PeerCertificates {
   }
 
   /**
-   * Checks whether this object's trust store accepts a client's certificate. Use this method if the
-   * TLS handshake has checked the certificate against a different trust store.
+   * Checks a client's certificate against the trust store of this object. This is needed if the TLS
+   * handshake used a different trust store, as it does on the AdminServer's port.
    */
   isVouchedFor(socket: TLSSocket): boolean {
     const certificate = peerCertificateOf(socket)

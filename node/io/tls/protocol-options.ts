@@ -26,8 +26,8 @@ const SIGNATURES = [
 ].join(':')
 
 /**
- * Builds the TLS options. `prefix` is that of the configuration keys, `ssl.` or `ssl.quorum.`.
- * Throws StoreError for invalid values.
+ * Builds the TLS options. Throws StoreError for invalid values. `prefix` is used to name the
+ * configuration key in the error, and is for example `ssl.` or `ssl.quorum.`.
  */
 export function protocolOptions(config: TlsConfig, prefix: string): SecureContextOptions {
   const ciphers = ciphersOf(config, prefix)

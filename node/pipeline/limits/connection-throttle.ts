@@ -1,13 +1,16 @@
 import type { Random } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 
-/** What a ConnectRequest asks for. */
+/**
+ * The kind of session that a ConnectRequest asks for. `renewed` means that the client resumes an
+ * existing session.
+ */
 export type WantedSession = 'global' | 'local' | 'renewed'
 
 /**
- * A token bucket that limits the rate of ConnectRequests. It is refilled over time. Connections can
- * also be refused at random, and the probability of that rises while the bucket is empty. This
- * follows the BLUE algorithm for queue management.
+ * Limits the rate of ConnectRequests with a token bucket, which is refilled over time. In addition,
+ * some connections are refused at random. The probability of such a refusal rises while the bucket
+ * is empty, as in the BLUE algorithm for queue management.
  */
 export class ConnectionThrottle {
   readonly #options: Config['throttle']['connections']

@@ -52,9 +52,9 @@ export function txnWeight(body: TxnBody, sizeBytes: number): number {
 }
 
 /**
- * Checks whether a multi would need megabytes of memory after parsing. Before the member parses
- * such a multi, it checks its memory use, which may trigger a garbage collection. A collection
- * after parsing would free less, because the parsed operations are then in use.
+ * Checks whether a multi would need megabytes of memory after parsing. The member reviews its
+ * memory use before it parses such a multi, because the review may trigger a garbage collection.
+ * After parsing, a collection would free less, because the parsed operations would still be in use.
  */
 export function isHugeMulti(type: number, sizeBytes: number): boolean {
   return type === OpCode.multi && sizeBytes > HEAVY_BYTES

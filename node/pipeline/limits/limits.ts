@@ -17,7 +17,10 @@ import { SessionLimits } from './session-limits.ts'
 import { isUnread } from './unread-replies.ts'
 import { WritePace } from './write-pace.ts'
 
-/** A request that the throttle has put on hold. A connection has at most one. */
+/**
+ * A request that must wait because too much is already in flight (see `Limits.mustWait`). A
+ * connection has at most one such request.
+ */
 export type ThrottledRequest =
   /**
    * A request, with the bytes of its whole frame. `weight` is the estimated memory use of a write
@@ -28,9 +31,10 @@ export type ThrottledRequest =
   | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
 /**
- * Writes above `LONG_WRITE_BYTES` wait while a learner has this many bytes in flight to its leader.
- * The learner's acknowledgements queue behind those writes on the same link, and a leader drops a
- * learner that has sent no acknowledgement for too long.
+ * When a learner has this many bytes of writes in flight to its leader, further writes that are
+ * larger than `LONG_WRITE_BYTES` must wait. The reason is that the learner's acknowledgements queue
+ * behind the writes on the same link. A leader drops a learner whose acknowledgements are delayed
+ * for too long.
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
 const LONG_WRITE_BYTES: number = 64 << 10
@@ -47,8 +51,10 @@ export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
 /**
  * The limit for the total weight of one connection's requests in flight. The weight of a write is
  * its estimated memory use (`writeWeight`). Without this limit, one connection could queue so much
- * work that the writes of other clients would wait for a long time. An expensive read that is
- * queued behind a write has a weight too, because it runs as soon as that write is answered.
+ * work that other clients' writes would be delayed for a long time.
+ *
+ * An expensive read has a weight too if it is queued behind a write. Such a read is queued work as
+ * well, because it runs as soon as the write is answered.
  */
 export const WEIGHT_MAX: number = 8 << 20
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
@@ -57,8 +63,9 @@ const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
 const ASKED_AGAIN_MS = 1000
 
 /**
- * Back-pressure: all limits on connections, requests and replies. It decides which requests are
- * accepted, which wait and which are refused. `release.ts` resumes those that waited.
+ * Enforces all limits on connections, requests and replies. This class decides which requests are
+ * accepted, which must wait, and which are refused. The code in `release.ts` resumes the waiting
+ * requests.
  */
 export class Limits {
   readonly connections: ConnectionLimits
@@ -69,8 +76,8 @@ export class Limits {
   /** The number of requests that were accepted and haven't been answered yet. */
   outstanding = 0
   /**
-   * The write that was answered most recently. While a write's reply is being produced, this is
-   * that write.
+   * The write that was answered most recently. The code that produces a write's reply finds the
+   * write's request here.
    */
   lastWrite: WriteRequest | ForwardedWrite | undefined = undefined
   /** On a learner, the bytes of the writes that the leader hasn't answered yet. */
@@ -87,8 +94,8 @@ export class Limits {
   /** The connections from which no more requests are accepted for now. */
   readonly heldBack: Set<Connection> = new Set()
   /**
-   * True if there may now be room for a request in `throttled`. `release` checks those requests
-   * only while this is true.
+   * True if one of the waiting requests in `throttled` might now be accepted. The function
+   * `release` looks at those requests only while this is true.
    */
   mayTakeThrottled = false
   /**
@@ -107,8 +114,9 @@ export class Limits {
   readonly #largeMaxBytes: number
   readonly #memory: MemoryBudget
   /**
-   * The estimated memory of each forwarded write whose connection has ended. These writes still
-   * count towards the memory limit in `lanes` until they are committed.
+   * The estimated memory use of each write that was forwarded to the leader, and whose client
+   * connection has since ended. Until such a write is committed, it still counts towards the memory
+   * limit for writes in flight (`lanes`).
    */
   readonly #orphans = new Map<string, number>()
   /** Sizes of the large requests in flight. */
@@ -170,8 +178,8 @@ export class Limits {
   }
 
   /**
-   * Handles a request whose connection has ended. A forwarded write keeps counting towards the
-   * memory limit, because the leader still holds it.
+   * Handles a request whose connection has ended. A write that was forwarded to the leader keeps
+   * counting towards the memory limit for writes in flight, because the leader still holds it.
    */
   abandoned({ sessionId }: Connection, request: Waiting): void {
     if (request.waits === 'forwarded' && request.heavy !== undefined) {
@@ -198,9 +206,9 @@ export class Limits {
   }
 
   /**
-   * Adds a request to its connection's weight, which `WEIGHT_MAX` limits, until the request is
-   * answered. A write also counts towards the member's memory limit for writes in flight (`lanes`).
-   * `bytes` is the estimated memory use of a write, or the size of any other request.
+   * Adds a request's weight to its connection's total, until the request is answered. `WEIGHT_MAX`
+   * limits that total. A write also counts towards the member's memory limit for writes in flight
+   * (`lanes`). `bytes` is the estimated memory use of a write, or the size of any other request.
    */
   weigh(connection: Connection, request: Waiting, operation: Operation, bytes: number): void {
     const isLongRead = operation.mayTakeLong && operation.route !== 'write'
@@ -212,7 +220,10 @@ export class Limits {
     if (isInLane) this.lanes.enter(weight)
   }
 
-  /** Checks whether a request with this estimated memory has to wait before it is accepted. */
+  /**
+   * Checks whether a request has to wait before it is accepted. `weight` is the estimated memory
+   * use of a write, or 0 for any other request.
+   */
   mustWait(weight: number): boolean {
     return this.isLaneFull(weight) || this.mustQueue()
   }
@@ -269,9 +280,9 @@ export class Limits {
   }
 
   /**
-   * Records that the leader has refused a forwarded write. The leader has to create an error
-   * transaction for each write that it refuses. To save that work, this member refuses further
-   * writes itself for a while.
+   * Records that the leader has refused a forwarded write for lack of disk space. The leader has to
+   * create an error transaction for each write that it refuses. To spare the leader that work, this
+   * member refuses further writes itself for a while.
    */
   refusedByLeader(nowMs: number): void {
     this.writesRefusedUntilMs = nowMs + ASKED_AGAIN_MS
@@ -320,14 +331,15 @@ export class Limits {
    */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    // Pause a connection for exceeding `WEIGHT_MAX` only if its oldest request is a write or sync
-    // in progress. Those requests complete even while the connection is paused. Any other request
-    // is answered only after the connection resumes, so the pause would never end.
+    // Pause a connection whose requests in flight exceed `WEIGHT_MAX`, but only if its oldest
+    // request is a write or sync in progress. Writes and syncs complete even while the connection
+    // is paused. Any other request is answered only after the connection resumes, so the pause
+    // would never end.
     if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
-    // Above globalOutstandingLimit, pause a connection only if its oldest request is a write or
-    // sync in progress.
+    // If the member has more outstanding requests than globalOutstandingLimit allows, pause the
+    // connection. As above, do so only if its oldest request is a write or sync in progress.
     if (this.outstanding > this.outstandingLimit && waitsForMember(waiting.peek())) return true
     return phase === Phase.attaching || isUnread(connection)
   }

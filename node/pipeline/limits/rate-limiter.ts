@@ -12,8 +12,8 @@ export const BURST_MS = 1000
  */
 export class RateLimiter {
   /**
-   * For each connection, the monotonic time at which the requests that it has sent so far are paid
-   * for. Each request moves this time forward by its cost.
+   * For each connection, the monotonic time until which it has used up its rate limit. Each request
+   * moves this time forward by the request's cost.
    */
   readonly #dueMs = new WeakMap<Connection, number>()
 

@@ -31,10 +31,10 @@ export class ReadAhead {
   }
 
   /**
-   * Whether the member may read more from the socket, because it has processed enough of the
-   * buffered requests. It may read one byte for every two that it processes. It can't wait until
-   * the buffer is empty, because that may take longer than the session timeout. A client gives up
-   * if it can't finish sending a request in that time.
+   * Whether the member has processed enough of the buffered requests to read more from the socket.
+   * It may read one byte for every two that it processes. Waiting until the buffer is empty could
+   * take longer than the session timeout. The client would then give up, because it couldn't finish
+   * sending its request.
    */
   get hasCredit(): boolean {
     return this.#creditBytes > 0

@@ -26,8 +26,8 @@ export function serve(pipeline: Pipeline, connection: Connection): void {
   // While the member has no role in the ensemble, such as during an election, it accepts no
   // requests. The connection is woken again when the member has a role.
   if (!connection.isPausedFor(Pause.noRole) && endHold(pipeline, connection)) {
-    // First answer the requests that were waiting for the client to read its replies. Answering
-    // them may pause the connection again.
+    // Some requests may have been held back until the client read its earlier replies. Answer those
+    // requests first. The new replies may cause the connection to be paused again.
     serveWaiting(pipeline, connection, true)
     connection.takeFrames()
   }
@@ -49,8 +49,8 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
 
 /**
  * Resumes work that back-pressure has held up. It executes throttled requests if the limits allow
- * it, and wakes each of the `connections` that no longer needs to be paused. Called at the end of a
- * `Pipeline.turn`.
+ * it, and wakes each of the `connections` that no longer needs to be paused. The pipeline calls
+ * this after handling an I/O event (`Pipeline.turn`).
  */
 export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
@@ -64,8 +64,9 @@ function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
 }
 
 /**
- * Executes the throttled requests in order. It stops early if other connections must be served
- * first. The next request then waits until the `FairQueue` gets to its connection.
+ * Executes the throttled requests in order, but stops early if other connections must be served
+ * first. In that case, the next request waits until the scheduler (`FairQueue`) gives its
+ * connection a turn.
  */
 function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline

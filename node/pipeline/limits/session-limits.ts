@@ -53,9 +53,9 @@ export class SessionLimits {
   readonly #owned = { zxid: NO_ZXID, count: 0, before: 0, isExact: false }
 
   /**
-   * `onClosed` is called after one of this class's timers has closed a connection. Closing it may
-   * let other, waiting connections continue. The callback is needed because a timer runs outside
-   * the pipeline's normal handling of I/O events (`Pipeline.turn`).
+   * `onClosed` is called after a timer of this class has closed a connection. Other connections may
+   * have been waiting for the resources that this frees. The pipeline normally resumes them at the
+   * end of an I/O event (`Pipeline.turn`), but timers run outside those events.
    */
   constructor(
     keys: Config['limits']['perSession'],
@@ -123,8 +123,9 @@ export class SessionLimits {
     const applied = tree.ephemerals.countOf(session)
     if (owned.zxid !== changes.zxid) {
       // We need to know how many ephemeral znodes the session will gain from pending transactions.
-      // An exact count costs two lookups for each pending change. So start with the number of all
-      // pending changes as an upper bound, and count exactly only if that bound reaches the limit.
+      // An exact count costs two lookups for each pending change. So first assume that every
+      // pending change adds one ephemeral znode. Count exactly only if the session would then reach
+      // its limit.
       Object.assign(owned, { zxid: changes.zxid, count: 0, before: changes.size, isExact: false })
     }
     if (!owned.isExact && applied + owned.before + owned.count >= maxEphemerals) {
@@ -183,8 +184,8 @@ export class SessionLimits {
 
   #wake(connection: Connection, limit: string): void {
     const nowMs = this.#ports.clock.monotonicMs()
-    // The client caused this wait by exceeding its rate, so it does not count as latency of the
-    // member.
+    // The connection was paused because its client exceeded the rate limit. Reset the arrival time,
+    // so that the pause doesn't count towards the member's latency.
     connection.cameAtMs = nowMs
     // Disconnect a client if nothing has been received from it for a whole session timeout. The
     // client may be dead. Executing its queued requests would then keep its session alive.

@@ -12,8 +12,8 @@ export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
 
 /**
  * Checks whether the client has so much unread output that its next requests must wait.
- * Notifications that the member is holding back (`SendGate`) don't count. The client's next request
- * is what releases them, so they must not delay that request.
+ * Notifications that the member is holding back (`SendGate`) don't count as unread. The member
+ * sends them only after the client's next request, so that request must not wait for them.
  */
 export function isUnread({ output }: Connection): boolean {
   if (output.isStreaming) return true

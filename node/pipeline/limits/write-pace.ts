@@ -9,8 +9,8 @@ import { Pause } from '../pause.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
 /**
- * Determines the first rate limit. At that rate, one connection needs this many seconds to fill the
- * leader's backlog for the voter that is catching up.
+ * While a voter catches up, the leader keeps new writes for it in a backlog of limited size. The
+ * initial rate limit is chosen so that one connection needs this many seconds to fill that backlog.
  */
 const FILL_SECONDS = 20
 /** The lowest rate. The writes for locks and service registrations stay far below this rate. */
@@ -45,8 +45,8 @@ export class WritePace {
   }
 
   /**
-   * Lowers the allowed write rate. Call this when the leader's backlog for a voter, whose size is
-   * `backlogBytes`, has overflowed at the current rate.
+   * Lowers the allowed write rate. Call this when the leader's backlog of writes for a voter has
+   * overflowed at the current rate. `backlogBytes` is the size of that backlog.
    */
   lower(backlogBytes: number): void {
     const rate = this.bytesPerSecond / 4 || backlogBytes / FILL_SECONDS
@@ -54,8 +54,8 @@ export class WritePace {
   }
 
   /**
-   * Extends the current rate limit. The member calls this whenever a transfer makes progress on any
-   * of its quorum links, not only on the link to the voter that is catching up.
+   * Keeps the current rate limit from expiring. The member calls this whenever a long transfer to
+   * or from another member makes progress, even if that member isn't the voter that is catching up.
    */
   renew(): void {
     this.set(this.bytesPerSecond)

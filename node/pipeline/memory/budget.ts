@@ -74,8 +74,8 @@ export class MemoryBudget {
   #creditBytes = 0
   #decision: MemoryDecision<Holding>
   /**
-   * How many bytes the process and its socket buffers use beyond `safeBytes`. It is negative if
-   * they use less.
+   * How far the memory use of the process, including its socket buffers, is above the level that it
+   * should stay below (`safeBytes`). The value is negative if the use is below that level.
    */
   #excessBytes = 0
   readonly #kernelChecks = new KernelChecks()
@@ -142,20 +142,20 @@ export class MemoryBudget {
   /** The memory limit for transactions that wait for the next write to the log. */
   get unwrittenMaxBytes(): number {
     const { backlogBytes, laneBytes } = this.#shares
-    // Allow only a quarter of the free memory, because the buffer for these transactions doubles
-    // its size when it grows.
+    // Let these transactions use only a quarter of the free memory. Their buffer needs room to
+    // double in size when it grows.
     return Math.max(2 * laneBytes, Math.min(backlogBytes, -this.#excessBytes / 4))
   }
 
   /**
-   * Whether the kernel uses a lot of memory for socket buffers. If so, a connection must be ended
-   * with a TCP reset. After a normal close, the kernel would keep the socket's buffers.
+   * Whether the kernel uses a lot of memory for socket buffers. If so, a connection that is being
+   * closed must get a TCP reset. After a normal close, the kernel would keep the socket's buffers.
    */
   get areSocketsLarge(): boolean {
     return this.#areSocketsLarge
   }
 
-  /** The unsent output that one connection may have. */
+  /** How many bytes of unsent output one connection may have. */
   get allowanceBytes(): number {
     return this.#decision.allowanceBytes
   }
@@ -178,8 +178,9 @@ export class MemoryBudget {
   }
 
   /**
-   * Returns the size of the unsent output in a connection's socket. Output in the kernel's buffer
-   * counts only if memory is short and the kernel uses a lot of memory for socket buffers.
+   * Returns the size of the unsent output in a connection's socket. Normally this excludes output
+   * that is already in the kernel's buffer. That output is included when memory is short and the
+   * kernel's socket buffers are large.
    */
   socketBytesOf(holder: Holder): number {
     if (!this.#areSocketsLarge || !this.isShortOfRoom) return holder.socketBytes()
@@ -187,10 +188,10 @@ export class MemoryBudget {
   }
 
   /**
-   * Call this before sending large output that can't be delayed to the connection `holder`. This
-   * method disconnects `holder` if too much memory is still held by clients that were just
-   * disconnected. Their sockets release that memory only later, so disconnecting further clients
-   * wouldn't make room for the output in time.
+   * Call this before sending a connection (`holder`) large output that can't be delayed. Normally
+   * the budget makes room by disconnecting clients, but their sockets release the memory only
+   * later. If too much memory is still waiting to be released, further disconnects wouldn't make
+   * room in time. This method then disconnects `holder` itself.
    */
   beforeLargeOutput(holder: Holder, bytes: number): void {
     const { pinnedMaxBytes, usedBytes } = this.#decision
@@ -329,8 +330,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Schedules another call of `review`, in a new `Pipeline.turn`. When that turn ends, the waiting
-   * reads are served if there is enough memory for their replies.
+   * Schedules another call of `review`, in a new `Pipeline.turn`. Reads that are waiting for memory
+   * are served at the end of that turn, if their replies now fit.
    */
   #retryLater(): void {
     if (this.#willRetry) return

@@ -55,8 +55,8 @@ export class Holding implements MemoryUsage {
   stillMs = 0
   reader: MemoryUsage['reader'] = 'unknown'
   /**
-   * `#takenBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is how much
-   * of that output was still in the kernel's send queue at the last check.
+   * `#takenBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is the part
+   * of that output that was still in the kernel's send queue when the queue was last read.
    */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined
@@ -95,8 +95,8 @@ export class Holding implements MemoryUsage {
 
   /**
    * Measures the connection's memory. `queues` holds the sizes of the kernel's socket queues, or is
-   * undefined if they weren't read this time. Returns whether the client has shown a sign of life
-   * (`Holder.onSignOfLife`).
+   * undefined if they weren't read this time. Returns true if the client has shown that it is
+   * alive, by reading waiting output or by sending more bytes (`Holder.onSignOfLife`).
    */
   measure(queues: SocketQueues | undefined, countsKernel: boolean, nowMs: number): boolean {
     const { holder, requestBytes } = this

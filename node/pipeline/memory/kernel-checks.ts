@@ -12,14 +12,15 @@ import type { Holding } from './holdings.ts'
  */
 const STILL_MS = 500
 /**
- * How many times the kernel is asked within one session timeout. Two checks are needed to see that
- * a client is making progress, and both must happen before its session expires.
+ * How many times per session timeout we ask the kernel whether a client is still reading. It takes
+ * two checks to see that the client is making progress, and both must happen before its session
+ * expires.
  */
 const CHECKS_PER_TIMEOUT = 5
 /**
- * A fraction of the memory limit for all clients. If the clients that seem to have stopped reading
- * hold more than this together, the member asks the kernel whether they are still reading. Stalled
- * clients are disconnected when they hold twice as much.
+ * A fraction of the memory limit for all clients. Clients that seem to have stopped reading can tie
+ * up that memory. If together they hold more than this fraction, the member asks the kernel whether
+ * they are still reading. At twice this fraction, it disconnects stalled clients.
  */
 const CONTESTED_PART: number = 1 / 8
 

@@ -32,17 +32,17 @@ const STREAMED_PART: number = 1 / 4
  */
 const DELAYED_PART: number = 1 / 2
 /**
- * When unsent replies fill more than this share of the memory available to them, large reads wait
- * until there is room.
+ * When unsent replies fill more than this share of the memory available for replies, large reads
+ * wait until enough memory is free again.
  */
 const STOPPED_PART: number = 3 / 4
 /**
  * Two thresholds for the memory that all connections and watches use together. Both are shares of
  * the memory that is available for clients.
  *
- * At REFUSED_PART, the clients with the most watches can't add more, and the addresses with the
- * highest use can't open more sessions or connections. Above RETAINED_PART, the clients with the
- * highest use are disconnected, so that memory remains for requests and replies.
+ * At REFUSED_PART, the clients with the most watches can't add more. The IP addresses that use the
+ * most memory can't open more sessions or connections. Above RETAINED_PART, the clients that use
+ * the most memory are disconnected, so that some remains for requests and replies.
  */
 const REFUSED_PART: number = 5 / 8
 const RETAINED_PART: number = 3 / 4
@@ -52,9 +52,9 @@ const RETAINED_PART: number = 3 / 4
  */
 const READ_AHEAD_PART: number = 1 / 2
 /**
- * A client or an address counts as the cause of a memory shortage if it uses more than this share
- * of the memory that is available for clients. The clients that have stopped reading count as the
- * cause if they use more than this share together.
+ * A client or an IP address is blamed for a memory shortage if it uses more than this share of the
+ * memory that is available for clients. The clients that have stopped reading are treated as one
+ * group, and are blamed if their total exceeds this share.
  */
 const CAUSE_PART: number = 1 / 4
 /**
@@ -63,9 +63,9 @@ const CAUSE_PART: number = 1 / 4
  */
 const HYSTERESIS_PART: number = 1 / 8
 /**
- * After the clients' memory use has grown by a certain amount, the member measures all clients
- * again. That amount is at most this share of `clientBytes`, and at most this share of the memory
- * available for replies.
+ * Limits how much more memory the clients may use before the member measures them all again. The
+ * limit is this share of `clientBytes` or of the memory available for replies, whichever is
+ * smaller.
  */
 const CREDIT_PART: number = 1 / 8
 /**
@@ -74,8 +74,8 @@ const CREDIT_PART: number = 1 / 8
  */
 const WATCHES_LEAST_PART: number = 1 / 8
 /**
- * When the memory use of two clients or addresses is compared, the smaller amount counts as
- * negligible if it is below this share of the larger amount.
+ * The memory use of one client or IP address counts as negligible next to that of another if it is
+ * less than this fraction of it.
  */
 const MINOR_PART: number = 1 / 8
 /** A session counts as small if its watches use no more than this share of `clientBytes`. */
@@ -83,9 +83,9 @@ const SMALL_PART: number = 1 / 128
 /** A client is never disconnected because of its buffers if they are no larger than this. */
 const TRIVIAL_BYTES: number = 4 << 10
 /**
- * When the member ranks clients for disconnecting, the size of a client's buffers is multiplied by
- * a factor for their age. The factor starts at 1, and grows by 1 for every `AGE_STEP_MS` in which
- * the client reads nothing. It stops growing after `STALLED_MS`.
+ * When the member chooses clients to disconnect, old buffers weigh more than new ones. The weight
+ * of a client's buffers starts at 1, and grows by 1 each time the client reads nothing for this
+ * long. It stops growing after `STALLED_MS`.
  */
 const AGE_STEP_MS = 250
 
@@ -99,12 +99,13 @@ export interface MemoryUsage {
   /** The memory of the replies and notifications that are still buffered in this process. */
   readonly replyBytes: number
   /**
-   * The memory of replies and notifications in the kernel's socket buffer. It is 0 unless socket
-   * buffers are using a lot of memory overall.
+   * The memory of replies and notifications in the kernel's socket buffer. It is counted only while
+   * all sockets together use a lot of memory, and is 0 otherwise.
    */
   readonly kernelBytes: number
   /**
-   * How long the client's buffers have been waiting without the client reading any of its output.
+   * The age of the client's buffered requests and output. It restarts from 0 whenever the client
+   * reads some of its output.
    */
   readonly stillMs: number
   /**
@@ -119,7 +120,10 @@ export interface Measurements<Client extends MemoryUsage> {
   readonly unreadMaxBytes: number
   /** The memory of the tree and the sessions. */
   readonly dataBytes: number
-  /** The memory of the process and its sockets, minus `safeBytes`. This is usually negative. */
+  /**
+   * How far the memory of the process and its sockets exceeds `MemoryShares.safeBytes`. The value
+   * is usually negative.
+   */
   readonly excessBytes: number
   /**
    * The memory for the unsent output of clients that were just disconnected. Their sockets release
@@ -133,8 +137,8 @@ export interface Measurements<Client extends MemoryUsage> {
 export interface Drop<Client> {
   readonly client: Client
   /**
-   * This client is disconnected because the clients together have exceeded a memory limit.
-   * `maxBytes` is that limit, and `allBytes` is how much they used.
+   * How much memory all clients used together. It exceeded the limit `maxBytes`, which is why this
+   * client is disconnected.
    */
   readonly allBytes: number
   readonly maxBytes: number
@@ -149,16 +153,17 @@ export interface MemoryAdmission {
   readonly watchesMaxBytes: number
   readonly clientWatchesMaxBytes: number
   /**
-   * The addresses whose clients are exempt from `clientWatchesMaxBytes`. An address is exempt if
-   * its watches use far less memory than those of some other address. This protects one large
-   * session when many smaller sessions from another address cause the shortage.
+   * The IP addresses whose clients are exempt from `clientWatchesMaxBytes`. An address is exempt if
+   * its clients' watches use far less memory than the watches from some other address. That way,
+   * one large session isn't limited when the shortage comes from many smaller sessions at another
+   * address.
    */
   readonly exemptFromWatchLimit: ReadonlySet<string>
   readonly refusedSessions: ReadonlySet<string>
   readonly refusedConnections: ReadonlySet<string>
   /**
-   * How much memory the clients would need so that none of the current small sessions is refused
-   * (see `SMALL_PART`).
+   * How much memory must be available for clients so that the current small sessions stay below the
+   * threshold for refusals. `SMALL_PART` defines a small session.
    */
   readonly wantedBytes: number
 }
@@ -182,15 +187,15 @@ export interface MemoryDecision<Client> {
   /** The longest reply that may be put together in memory. */
   readonly replyMaxBytes: number
   /**
-   * The limit for `pinnedBytes`, the memory that disconnected clients haven't released yet. If this
-   * limit is exceeded, the member can't count on further disconnects to free memory in time for a
-   * large output.
+   * The limit for `pinnedBytes`, the memory that the sockets of disconnected clients haven't
+   * released yet. Above this limit, disconnecting other clients wouldn't free memory soon enough.
+   * So a client that is about to get a large output is disconnected itself.
    */
   readonly pinnedMaxBytes: number
   readonly admission: MemoryAdmission
   /**
-   * True if the size of the process is closer to its memory limit than to `safeBytes`, or above the
-   * limit.
+   * True if the size of the process has passed the midpoint between `MemoryShares.safeBytes` and
+   * the memory limit.
    */
   readonly isCritical: boolean
   /** The decision stays valid until clients have used this much more memory. */
@@ -206,8 +211,9 @@ export function decide<Client extends MemoryUsage>(
   const isCritical = excessBytes > (shares.limitBytes - shares.safeBytes) / 2
   const availableBytes = Math.min(
     shares.dataBytes + shares.clientBytes - measured.dataBytes,
-    // Also limit the clients by the measured size of the process. Our own accounting misses
-    // uncollected garbage, allocated blocks that are unused, and the connections between members.
+    // Also derive a limit from the measured size of the process. The limit above is based on our
+    // own accounting, which misses uncollected garbage, memory that is allocated but unused, and
+    // the connections between members.
     clients.sums.all + pinnedBytes - excessBytes,
   )
   const maxBytes = Math.floor(Math.max(shares.clientBytes / 2, availableBytes))
@@ -219,13 +225,14 @@ export function decide<Client extends MemoryUsage>(
     Math.max(buffersLeastBytes, allMaxBytes - clients.sums.all + clients.sums.output)
   const filledPart = (pinned: number): number =>
     Math.max((clients.sums.output + pinned) / roomBytes(), clients.sums.unread / unreadMaxBytes)
-  // A client that has stopped reading may just be in a long pause. So it keeps its connection
-  // unless other clients need the memory that it uses.
+  // A client that has stopped reading may only be pausing, and resume later. So disconnect it only
+  // if other clients need the memory that it uses.
   const isInTheWay = filledPart(0) > DELAYED_PART
   const contestedBytes = isInTheWay ? Math.min(roomBytes(), unreadMaxBytes) : maxBytes
   clients.limit('stalled', contestedBytes * CAUSE_PART, all => byBuffers(all, 'stalled'))
-  // Never disconnect the lowest-ranked client with unread output here, even if it is the only one.
-  // A separate limit covers the output of a single client (`unread-replies.ts`).
+  // `slice` spares the last client in the order, so this limit never disconnects the only client
+  // with unread output. A separate limit covers the output of a single client
+  // (`unread-replies.ts`).
   clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
 
@@ -267,7 +274,10 @@ const BYTES: Readonly<Record<Kind, (client: MemoryUsage) => number>> = {
    */
   retained: client => client.baseBytes + client.watchBytes,
   output: client => client.replyBytes + client.kernelBytes,
-  /** The memory that is freed when a client reads its replies and its requests are completed. */
+  /**
+   * The memory of the client's requests, replies and notifications. It is freed as the requests
+   * complete and the client reads its output.
+   */
   buffers: client => client.requestBytes + BYTES.output(client),
   unread: client => (client.reader === 'reading' ? 0 : client.replyBytes),
   stalled: client => (client.reader === 'stalled' ? BYTES.buffers(client) : 0),
@@ -290,7 +300,8 @@ class Clients<Client extends MemoryUsage> {
 
   /**
    * Enforces a limit on one kind of memory, summed over all clients. If the sum exceeds `maxBytes`,
-   * clients are disconnected in the given order until the sum is somewhat below `maxBytes`.
+   * this method picks clients to disconnect until the sum is somewhat below `maxBytes`. The
+   * function `order` decides which clients go first.
    */
   limit(
     kind: Exclude<Kind, 'buffers'>,
@@ -320,10 +331,10 @@ class Clients<Client extends MemoryUsage> {
 }
 
 /**
- * Ranks clients by the size and age of their buffers, with the largest and oldest first. Without
- * the age, a client that is just sending one large request could rank above clients that have
- * stopped reading. If a client's connection and watches use more than `giantBytes`, that memory is
- * added to the rank as if it were a buffer of the maximum age.
+ * Sorts clients by the size and age of their buffers, with the largest and oldest first. By size
+ * alone, a client that is just sending one large request could come before clients that have
+ * stopped reading. The memory of a client's connection and watches counts only if it exceeds
+ * `giantBytes`. It is then treated like a buffer of the maximum age.
  */
 function byBuffers<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -341,10 +352,10 @@ function byBuffers<Client extends MemoryUsage>(
 }
 
 /**
- * Ranks clients by the memory of their connections and watches, largest first. A small session (see
- * `SMALL_PART`) is ranked together with the other small sessions from its address. Such a group
- * ranks above a large session only if the group uses far more memory. Within a group, the newest of
- * similarly sized sessions comes first.
+ * Sorts clients by the memory of their connections and watches, largest first. Small sessions (see
+ * `SMALL_PART`) from the same IP address count as a group. Such a group comes before a large
+ * session only if it uses far more memory than that session. Among sessions of similar size in a
+ * group, the newest comes first.
  */
 function byRetained<Client extends MemoryUsage>(
   all: readonly Client[],
@@ -385,8 +396,8 @@ function admit(
   const watchesMaxBytes = Math.floor(
     Math.max(maxBytes * WATCHES_LEAST_PART, watchesBytes + freeBytes),
   )
-  // Sum up the memory of each address only if the clients are near a limit. Otherwise nothing is
-  // refused, so most calls don't need those sums.
+  // The sums per IP address are needed only to decide which addresses to refuse. Nothing is refused
+  // unless the clients are near a limit, so most calls can skip computing them.
   const addresses = freeBytes <= 0 || watchesBytes >= watchesMaxBytes / 2 ? byAddress(left) : []
   const where = (applies: (sums: AddressSums) => boolean): ReadonlySet<string> =>
     new Set(addresses.filter(applies).map(({ address }) => address))

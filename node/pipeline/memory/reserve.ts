@@ -1,9 +1,9 @@
 /**
- * The part of the tree's memory that is reserved for coordination, such as locks. It holds small
- * ephemeral znodes, their parents, and counters. An administrator can also use the reserve to set a
- * quota or an ACL, in order to stop a client that is filling the tree.
+ * The reserve is the part of the tree's memory that is kept for coordination, such as locks. It
+ * holds small ephemeral znodes, their parents, and counters. An administrator can also use the
+ * reserve to set a quota or an ACL, in order to stop a client that is filling the tree.
  *
- * A session may hold a fixed fraction of the part of the reserve that is still free. So each greedy
+ * Each session's limit is a fixed fraction of whatever is still free in the reserve. So each greedy
  * session gets less than the one before, and some memory is always left for a session that needs
  * little (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet
  * switches").
@@ -27,21 +27,22 @@ export const PATH_MAX_BYTES = 1024
 const RULE_MAX_BYTES: number = 4 << 10
 /**
  * How many unproven parents a session may have. An unproven parent is an empty znode that the
- * session has created with memory from the reserve. It may be the parent of a lock, or it may be
- * ordinary data. When the session creates an ephemeral znode, we assume the former, and its parents
- * count as proven.
+ * session has created with memory from the reserve. We can't tell yet whether that znode is the
+ * parent of a lock or ordinary data. Once the session creates an ephemeral znode, we assume that
+ * all such znodes are parents of locks, and they no longer count.
  */
 const UNPROVEN_MAX = 16
 /**
- * A session may exceed `UNPROVEN_MAX` as long as all unproven parents together use less than this
- * fraction of the reserve. Curator needs this, because it starts all its recipes at once, and so
- * creates many parents before the first ephemeral znode.
+ * `UNPROVEN_MAX` limits the empty znodes that a session may create before an ephemeral one. A
+ * session may exceed that limit while such znodes of all sessions use less than this fraction of
+ * the reserve. Curator needs this, because it starts all its recipes at once, and so creates many
+ * parents before the first ephemeral znode.
  */
 const UNCOUNTED_PART: number = 1 / 8
 /**
- * Normally a new unproven parent (see `UNPROVEN_MAX`) is allowed while all unproven parents
- * together use less than half of the reserve. If its own parent has more than this many children,
- * the limit is a quarter of the reserve.
+ * All unproven parents (see `UNPROVEN_MAX`) together may normally use half of the reserve. A lower
+ * limit applies to a new one that is created under a znode with more than this many children. It is
+ * refused once the unproven parents use a quarter of the reserve.
  */
 const MANY_CHILDREN = 1000
 
@@ -49,8 +50,8 @@ interface Account {
   readonly session: SessionId
   bytes: number
   /**
-   * The grants for the parent znodes that the session has created since it last created an
-   * ephemeral znode (see `UNPROVEN_MAX`).
+   * The memory that was granted to the session for znodes that may be parents of locks. The set is
+   * cleared when the session creates an ephemeral znode (see `UNPROVEN_MAX`).
    */
   readonly unproven: Set<Grant>
 }
@@ -74,15 +75,15 @@ export class Reserve {
   readonly #grants = new Map<string, Grant>()
   #unprovenBytes = 0
 
-  /** `startBytes` is the size of the tree at which the reserve begins. */
+  /** The tree starts to use the reserved memory once its size exceeds `startBytes`. */
   constructor(startBytes: number, sizeBytes: number) {
     this.sizeBytes = sizeBytes
     this.startBytes = startBytes
   }
 
   /**
-   * Checks whether the transaction that is being prepared in `changes` may use the reserve. If so,
-   * this method charges the session for the memory that the transaction needs.
+   * Checks whether the transaction that `changes` is currently preparing may use the reserved
+   * memory. If so, the memory that the transaction needs is added to the session's account.
    */
   grants(session: SessionId, changes: PendingChanges, treeBytes: number): boolean {
     const account = this.#accounts.get(session) ?? { session, bytes: 0, unproven: new Set<Grant>() }
@@ -104,8 +105,8 @@ export class Reserve {
   }
 
   /**
-   * Refunds the memory that the current transaction of `changes` frees. Call this when the
-   * transaction is proposed.
+   * Finds the znodes that the transaction in `changes` deletes or shrinks, and refunds the freed
+   * memory to the sessions that were charged for it. Call this when the transaction is proposed.
    */
   refund(changes: PendingChanges): void {
     if (this.#grants.size === 0) return
@@ -128,9 +129,10 @@ export class Reserve {
     })
     const isCounted = hasManySiblings || this.#unprovenBytes >= this.sizeBytes * UNCOUNTED_PART
     const isTooMany = isCounted && account.unproven.size + nodes.length > UNPROVEN_MAX
-    // A session that is above `UNPROVEN_MAX` may still create the remaining parents of a path that
-    // it has begun. Otherwise, if a session took many locks at once, each lock would create only
-    // part of its path. None of them would get as far as creating its ephemeral znode.
+    // A session that has exceeded `UNPROVEN_MAX` may still create further znodes along a path that
+    // it has begun to create. This matters if a session takes many locks at once. Without the
+    // exception, each lock would get only some of its parent znodes, and none could create its
+    // ephemeral znode.
     const continuesPath = ({ path }: PendingNode): boolean => {
       const grant = this.#grants.get(parentOf(path))
       if (grant === undefined || !account.unproven.has(grant)) return false
@@ -141,8 +143,8 @@ export class Reserve {
   }
 
   /**
-   * Charges the session for the bytes by which a znode grows. Any earlier charge for that znode
-   * moves to this session too.
+   * Adds the bytes by which a znode grows to the session's account. If any session was charged for
+   * that znode before, the earlier charge moves to this account too.
    */
   #grant(account: Account, { growthBytes, path }: PendingNode): Grant {
     const grant = { account, bytes: growthBytes + this.#release(path, Number.POSITIVE_INFINITY) }
@@ -172,8 +174,8 @@ export class Reserve {
 }
 
 /**
- * Classifies how a change uses the reserve. Returns undefined for a znode with ordinary data, which
- * may not use it.
+ * Returns the purpose for which a change to `node` would use the reserved memory. Returns undefined
+ * if the change isn't allowed to use it, as with a znode that holds ordinary data.
  */
 function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
   const kind = changes.kindOf(node)
@@ -184,9 +186,9 @@ function useOf(changes: PendingChanges, node: PendingNode): Use | undefined {
     return changes.isNew(node) ? 'ephemeral' : 'existing'
   }
   if (!changes.hasNewValue(node) || isWithin(node.path, QUOTA_PATH)) {
-    // An administrator must be able to set an ACL or a quota even if the tree is full. The memory
-    // for such a change isn't freed when the session ends, so these changes could use up the
-    // reserve. Therefore they get the same limits as the empty parent znodes of locks (see
+    // An administrator must be able to set an ACL or a quota even if the tree is full. But the
+    // memory for such a change isn't freed when the session ends, so many such changes could use up
+    // the reserve. To limit them, treat them like the empty parent znodes of locks (see
     // `UNPROVEN_MAX`).
     return node.growthBytes > RULE_MAX_BYTES ? undefined : 'parent'
   }

@@ -8,14 +8,14 @@ import type { MemoryShares } from '../../config/memory.ts'
 /** The memory that one session uses on the leader. Other members need less. */
 const SESSION_BYTES = 512
 /**
- * When the total number of sessions is high, the member counts how many new sessions each address
- * opens. An address that has opened fewer than this many isn't considered the cause of the high
- * total.
+ * While the total number of sessions is high, the member counts the new sessions of each client
+ * address. An address with fewer new sessions than this isn't blamed for the high total.
  */
 const FEW = 100
 /**
- * An address that has opened fewer than `FEW` sessions may exceed the limit on the total number of
- * sessions. It is refused only when the total reaches this multiple of that limit.
+ * An address that has opened fewer than `FEW` sessions may open more even when the total number of
+ * sessions is at its limit. Such an address is refused only when the total reaches this multiple of
+ * the limit.
  */
 const FOR_OTHERS = 1.25
 
@@ -35,7 +35,7 @@ export class SessionCount {
 
   /**
    * Returns whether this address may open another session. While the total number of sessions is
-   * high, it also counts how many sessions it has admitted from each address.
+   * high, this method also counts the sessions that it admits from each address.
    */
   admits(address: string): boolean {
     const part = this.bytes / (this.#budget.shares.clientBytes / 2)

@@ -15,7 +15,8 @@ export interface SystemMemory {
   readonly heapLimitBytes: number
   /**
    * Returns the memory that the process uses, without its socket buffers. `safeBytes` is the usage
-   * that the caller wants to stay below. Close to that value, the method may collect garbage first.
+   * that the caller wants to stay below. If the usage is close to `safeBytes`, this method may run
+   * a garbage collection before it returns the result.
    */
   usedBytes(safeBytes: number): number
   /**
@@ -32,7 +33,8 @@ export interface SystemMemory {
 }
 
 /**
- * Returns a SystemMemory with constant values, for a member that doesn't have a process of its own.
+ * Returns a SystemMemory with constant values. It is for a member that shares its process with
+ * other code, as in tests.
  */
 export function fixedMemory(limitBytes: number): SystemMemory {
   return {

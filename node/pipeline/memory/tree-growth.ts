@@ -1,7 +1,8 @@
 /**
- * Decides whether a write may make the tree larger. It adds up the tree's size and the net growth
- * from this write and all writes in flight, and compares the sum with the tree's limit. A member
- * creates a new `TreeGrowth` each time it starts to lead or to serve standalone.
+ * Decides whether a write may make the tree larger. The check starts from the tree's size, adds the
+ * net growth that this write and all writes in flight will cause, and compares the sum with the
+ * tree's limit. A member creates a new `TreeGrowth` each time it becomes the leader or starts as a
+ * standalone server.
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
@@ -10,9 +11,9 @@ import { Reserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 
 /**
- * The last write that is accepted before the tree is full may take the tree over its limit. The
- * excess may be at most this fraction of the memory that is reserved for coordination
- * (`reserve.ts`).
+ * While the tree is below its limit, a write may take it slightly over the limit. The tree then
+ * uses memory that is reserved for locks and other coordination (`reserve.ts`). Such a write may
+ * use at most this fraction of the reserved memory.
  */
 const OVERSHOOT: number = 1 / 4
 
@@ -36,8 +37,8 @@ export class TreeGrowth {
 
   /**
    * Checks whether the transaction that is being prepared may be proposed. If so, the bytes that it
-   * adds count towards the tree's size from now on. Call `applied` once the tree itself contains
-   * them.
+   * will add count towards the tree's size from now on. Call `applied` after the transaction has
+   * been applied to the tree, so that those bytes aren't counted twice.
    */
   admits(session: SessionId, isExempt: boolean): boolean {
     const { growthBytes } = this.#changes
@@ -64,13 +65,15 @@ export class TreeGrowth {
       return sizeBytes + growthBytes <= limitBytes + reserveBytes * OVERSHOOT
     }
     if (this.#reserve?.sizeBytes !== reserveBytes) {
-      // The reserve normally begins at the limit. But the tree may already be larger than the limit
-      // plus the reserve, if the limit was lowered or the previous leader was an Apache server.
-      // Locks must still work in that case, so the reserve then begins at the tree's current size.
+      // The reserve is a range of tree sizes that is kept for locks and other coordination. It
+      // normally begins at the tree's limit. But the tree may already be beyond the end of that
+      // range, if the limit was lowered or the previous leader was an Apache server. Locks must
+      // still work in that case, so the reserve then begins at the tree's current size.
       const startBytes = sizeBytes > limitBytes + reserveBytes ? sizeBytes : limitBytes
-      // If a reserve already exists, don't let the new one begin at a larger tree size, unless the
-      // limit itself is now higher. Otherwise each change of a fluctuating limit would grant a
-      // fresh reserve, and the tree would keep growing.
+      // If this reserve replaces an earlier one, it must not begin at a larger tree size than the
+      // earlier one did. The exception is a tree limit that is now above that size. Without this
+      // rule, each change of a fluctuating limit would grant a fresh reserve, and the tree would
+      // keep growing.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
       this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
     }

@@ -10,7 +10,8 @@ import type { Database } from '../../tree/database.ts'
 const NEARLY = 0.9
 /**
  * When many small sessions (those with few watches) need memory, the tree's limit is lowered in
- * steps of this fraction. `STEPS_MAX` restricts the total reduction to a quarter.
+ * steps. Each step is this fraction of the limit. With at most `STEPS_MAX` steps, the limit drops
+ * by no more than a quarter.
  */
 const STEP: number = 1 / 32
 const STEPS_MAX = 8
@@ -53,8 +54,8 @@ export class TreeLimit {
   get ownBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
     const bytes = Math.floor((dataBytes - reserveBytes) * (1 - this.#leftPart))
-    // ACLs are stored on the JavaScript heap, so check the heap's limit too. That limit doesn't
-    // grow when the memory limit of a running member is raised.
+    // Unlike the rest of the tree, ACLs are stored on the JavaScript heap. So also check them
+    // against the heap's limit, which doesn't grow when a running member is given more memory.
     const isHeapFull = this.#owner.database.tree.acls.footprintBytes >= this.#heapLimitBytes
     return isHeapFull ? Math.min(bytes, this.#heapLimitBytes) : bytes
   }
@@ -65,9 +66,9 @@ export class TreeLimit {
   }
 
   /**
-   * The extra space beyond the limit (`bytes`) that keeps locks, elections and registrations
-   * working in a full tree. It is a fixed proportion of that limit, even if the limit comes from
-   * another voter.
+   * How far the tree may grow beyond its limit (`bytes`), so that clients' locks, elections and
+   * registrations keep working in a full tree. This reserve is a fixed proportion of the limit,
+   * even if the limit comes from another voter.
    */
   get reserveBytes(): number {
     const { dataBytes, reserveBytes } = this.#budget.shares
@@ -86,10 +87,12 @@ export class TreeLimit {
   }
 
   /**
-   * Lowers the tree's limit to leave memory for small sessions (those with few watches). `bytes` is
-   * the memory that clients need so that no small session is refused. If that exceeds the clients'
-   * part of the budget, the limit drops by the difference, but by at most `STEPS_MAX` steps.
-   * Without this, one client that fills the tree could leave no memory for those sessions.
+   * Lowers the tree's limit, to leave memory for small sessions (those with few watches). Otherwise
+   * one client that fills the tree could leave no memory for those sessions.
+   *
+   * `bytes` is the memory that clients need so that no small session is refused. If `bytes` exceeds
+   * the clients' part of the memory budget, the tree's limit drops by the difference. It drops by
+   * at most `STEPS_MAX` steps.
    */
   leaveToClients(bytes: number): void {
     const { clientBytes, dataBytes } = this.#budget.shares

@@ -1,7 +1,8 @@
 /**
  * Counts the load by path in a table of fixed size. If there is no free slot for a path, its load
- * is added to its nearest ancestor that has a slot. So a million different paths still show up as
- * their subtree, and a busy path almost always gets a slot before the table is full.
+ * is added to its nearest ancestor that has a slot. So the load on a million different paths still
+ * shows up, under the root of their subtree. A busy path almost always has its own slot, because it
+ * is likely to be used before the table is full.
  */
 import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
@@ -16,8 +17,9 @@ export const BRANCHES_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
 /**
- * A path gets its own row if it accounts for at least this share of the total in any of the
- * FIGURES. Otherwise its load is added to its parent's row.
+ * A path gets its own row in the result if it accounts for at least this share of the total in any
+ * measure of load (`FIGURES`), such as requests or bytes. Otherwise its load is added to its
+ * parent's row.
  */
 const ROW_PART: number = 1 / 50
 const SLASH = 0x2f
@@ -39,7 +41,7 @@ export class PathTallies {
   readonly #root = new Branch('/', undefined)
   /**
    * The counted paths, keyed by 30 bits of the path's hash. In the rare case that two siblings have
-   * the same key, they share a row.
+   * the same key, their load is counted together.
    */
   readonly #branches = new Map<number, Branch>()
 

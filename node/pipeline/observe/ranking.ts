@@ -46,8 +46,8 @@ const NOTHING: MemberTop = { seconds: 0, clients: [], paths: [] }
 
 export class Ranking {
   /**
-   * The load that has been counted since `ask` last computed the rates. Undefined if `ask` hasn't
-   * been called recently.
+   * The load that has been counted since `ask()` last computed the rates. Undefined if nobody has
+   * called `ask()` recently, because nothing is counted then.
    */
   counts: Counts | undefined = undefined
   readonly #clock: Clock
@@ -176,8 +176,8 @@ export class Counts {
   }
 
   /**
-   * Returns the counters for the client's IP address. Once `ADDRESSES_MAX + more` addresses have
-   * their own counters, all further addresses share one set of counters.
+   * Returns the counters for the client's IP address. Only `ADDRESSES_MAX` addresses get their own
+   * counters, and all further addresses share one set. `more` raises that limit for this call.
    */
   #ofAddress({ remote: { address } }: Client, more: number): Tally {
     const addresses = this.#addresses

@@ -12,8 +12,9 @@ export type Stage = 'queue' | 'execution' | 'order' | 'log' | 'quorum' | 'leader
 type Role = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
 /**
- * How long a request spent in the queue, and how long the member took to check it. Both times end
- * before the request starts to wait for the ensemble, or for earlier requests on its connection.
+ * The time that a request spent before it began to wait for the ensemble, or for earlier requests
+ * on its connection. `queue` is how long it was queued, and `execution` is how long the member took
+ * to check it.
  */
 interface Before {
   readonly queue: number
@@ -21,8 +22,8 @@ interface Before {
 }
 
 /**
- * Maps a member's role to the stage that the log names when a write or a sync has waited long for
- * the disk or for other members.
+ * A write or a sync may be slow because it waited for the disk or for other members. This table
+ * gives the name that the log uses for that wait, depending on the member's role.
  */
 export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
   standalone: 'log',
@@ -33,8 +34,8 @@ export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
 
 const NO_TIME: Before = { queue: 0, execution: 0 }
 /**
- * Two kinds of durations are recorded only if they reach this fraction of the threshold for slow
- * requests. One is the time that a request spends being queued and checked. The other is the
+ * A partial duration is recorded only if it reaches this fraction of the threshold for slow
+ * requests. This applies to the time that a request spends being queued and checked, and to the
  * duration of a write to the transaction log.
  */
 const NOTABLE_PART: number = 1 / 10
@@ -62,9 +63,9 @@ export class SlowRequests {
   readonly #clock: Clock
   readonly #log: Log
   /**
-   * The queueing and checking times that the method `taken` has recorded. The key is the request
-   * object for a write. For a sync, or a request that waits behind an earlier write, the key is the
-   * request's bytes.
+   * For each request, how long it was queued and checked, as recorded by `taken()`. A write is
+   * looked up by its request object. A sync, or a request that waits behind an earlier write, is
+   * looked up by the array that holds its bytes.
    */
   readonly #before = new WeakMap<object, Before>()
   #notedAtMs: number = Number.NEGATIVE_INFINITY
@@ -126,8 +127,7 @@ export class SlowRequests {
 
   /**
    * Logs a write if it was slow. `committedMs` is the time from accepting the write to sending its
-   * reply. Both moments are taken from the clock reading of the `Pipeline.turn` call in which they
-   * occur.
+   * reply. It is approximate, because the clock is read only once per I/O event (`Pipeline.turn`).
    */
   written(
     connection: Connection,
@@ -190,9 +190,9 @@ interface Facts {
 }
 
 /**
- * Returns the path and the error of a write, for the log message. If this member prepared the
- * write, it has kept only the resulting transaction. The transaction of a failed write has no path,
- * so the path is then unknown.
+ * Returns the path and the error of a write, for the log message. A leader or standalone server
+ * keeps only the write's transaction, not the request. If the write failed, that transaction has no
+ * path, so the path is unknown.
  */
 function factsOf(request: WriteRequest | ForwardedWrite): Facts {
   const { type, bytes } = request

@@ -67,8 +67,8 @@ export class Whereabouts {
 
   /**
    * Called when this member's role changes. Forgets the sessions that have ended. If the member is
-   * now a learner, it will report all of its own sessions again, because a new leader knows nothing
-   * about them yet.
+   * now a learner, it will report the connections of all its own clients again, because a new
+   * leader knows nothing about them yet.
    */
   onRole(isLearner: boolean, attached: Iterable<SessionId>): void {
     for (const [session, sighting] of this.#sightings) {
@@ -90,9 +90,9 @@ export class Whereabouts {
   }
 
   /**
-   * Records how a session's connection has ended. `isServing` is true if this member has a leader
-   * and isn't overdue in renewing its lease with that leader. Otherwise the member, not the client,
-   * is recorded as the cause.
+   * Records how a session's connection has ended. `isServing` is true if this member has a leader,
+   * and the renewal of its lease isn't overdue. If `isServing` is false, this member is recorded as
+   * the cause of the disconnection, instead of the client.
    */
   onClosed(
     session: SessionId,

@@ -1,5 +1,6 @@
 /**
- * check (13), only inside a multi: client.md "Rules of each operation".
+ * The operation check (13), which is described in client.md "Rules of each operation". It is
+ * allowed only inside a multi. Its request has these fields:
  *
  *   path; int version
  */
@@ -11,7 +12,7 @@ import type { Requester, WriteChecks } from '../write-checks.ts'
 import { type DeleteRequest, deleteZnode } from './delete.ts'
 import type { PartOperation } from './operation.ts'
 
-/** A check has the same record as a delete. */
+/** A check request has the same fields as a delete request. */
 export const check: PartOperation<DeleteRequest> = {
   read: (reader, type) => deleteZnode.read(reader, type),
   prepare,

@@ -17,7 +17,7 @@ export const closeSession: WriteOperation<void, CloseSessionTxn> = {
   prepare,
 }
 
-/** Deletes some of the ephemeral znodes of a session that ends (`session-closer.ts`). */
+/** Deletes one batch of an ending session's ephemeral znodes (see `session-closer.ts`). */
 export const deleteEphemerals: Preparation<readonly [SessionId, most: number], MultiTxn> = {
   prepare(checks, _requester, [sessionId, most]) {
     const txns: DeleteTxn[] = []
@@ -69,11 +69,11 @@ function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: strin
 }
 
 /**
- * Checks whether the list of paths is too long for a closeSession transaction. Apache members can't
- * read a transaction that exceeds the size limit for requests, whether it comes from the leader or
- * from a log. The list can safely be left out, because the members then find and delete the
- * session's znodes themselves. The limit is divided by three, because a character takes up to three
- * bytes.
+ * Checks whether the list of a session's ephemeral paths is too long for a closeSession
+ * transaction. Apache members can't read a transaction that exceeds the size limit for requests,
+ * either from the leader or from a log. A list that is too long can safely be left out, because the
+ * members then find and delete the session's znodes themselves. `maxBytes` is divided by three,
+ * because a character takes up to three bytes.
  */
 function isTooLong(paths: readonly string[], maxBytes: number): boolean {
   let length = 0

@@ -1,6 +1,7 @@
 /**
- * delete (2) and deleteContainer (20): client.md "Rules of each operation". Only the server's
- * `Reaper`, which cleans up container and TTL znodes, requests deleteContainer.
+ * The operations delete (2) and deleteContainer (20), which are described in client.md "Rules of
+ * each operation". deleteContainer is requested only by the server's `Reaper`, which cleans up
+ * container and TTL znodes. A delete request has these fields:
  *
  *   path; int version
  */

@@ -81,13 +81,15 @@ function readCreatePart(reader: Reader, type: number): CreateRequest {
   const isContainer = asked.flags === CreateMode.container
   if (type === OpCode.createTtl) {
     if (isTtlMode(asked.flags)) return asked
-    // In a multi, a createTTL whose mode has no TTL acts as an ordinary create with that mode.
+    // In a multi, a createTTL request may have a mode that isn't one of the TTL modes. It then acts
+    // as an ordinary create with that mode.
     return { ...asked, type: isContainer ? OpCode.createContainer : OpCode.create, ttlMs: -1 }
   }
   if (!isCreateMode(asked.flags)) throw new JuteError(`create flags ${asked.flags}`)
-  // Apache fails to decode a null ACL, before it has created a transaction.
+  // With a null ACL, Apache fails while it is still decoding the request, so it creates no
+  // transaction. We do the same.
   if (asked.acl === null) throw new NoTransaction('null ACL list')
-  // A TTL mode without a TTL is as invalid as an unknown mode.
+  // An ordinary create has no TTL field, so refuse a TTL mode just like an unknown mode.
   if (isTtlMode(asked.flags)) throw new JuteError('a TTL mode without a TTL')
   return type === OpCode.create && isContainer ? { ...asked, type: OpCode.createContainer } : asked
 }
@@ -147,15 +149,15 @@ export function failureOf(body: TxnBody): ErrorTxn | undefined {
 }
 
 /**
- * Whether a part really failed. In a multi that Apache has applied, the parts before the failure
- * are errors with the code OK.
+ * Whether an operation of a multi really failed. When Apache applies a failed multi, it also turns
+ * the operations before the failure into errors, but with the code OK.
  */
 function isFailure(part: SingleTxn): part is ErrorTxn {
   return part.type === OpCode.error && part.err !== ErrorCode.ok
 }
 
 /**
- * Returns an error transaction to use instead of `body`, for a write that is refused because the
+ * Returns an error transaction that replaces `body`. It is used when a write is refused because the
  * tree must not grow any further. In a multi, the error is reported for the first operation that
  * can add data.
  */

@@ -10,7 +10,10 @@ import type { Database } from '../../tree/database.ts'
 import type { Connection } from '../connection.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 
-/** Answers at once: writes the body of the reply, or returns the error that replaces it. */
+/**
+ * Executes a read immediately. It writes the body of the reply to `out`, or returns the error code
+ * to send instead.
+ */
 export type ReadHandler = (
   database: Database,
   connection: Connection,
@@ -29,8 +32,8 @@ export interface ReadOperation {
   /** True if the operation's cost grows with the size of the tree or of the request. */
   readonly mayTakeLong: boolean
   /**
-   * False if the reply consists only of a header. If an operation without a reply body triggers
-   * watch events, the events are sent before the reply.
+   * False if the reply consists only of a header. If such an operation triggers watch events, the
+   * events are sent before the reply.
    */
   readonly hasBody: boolean
   readonly run: ReadHandler
@@ -94,8 +97,8 @@ type AuditDetails = Pick<AuditEvent, 'znode' | 'znodeType' | 'acl'>
 export interface OtherOperation {
   /**
    * How the request is routed. With `close`, the connection is closed without a reply. `unknown`
-   * marks an operation that clients may not send as a request by itself. A client that does so gets
-   * error -6 (unimplemented) and is disconnected.
+   * marks an operation that isn't allowed as a standalone request. A client that sends one anyway
+   * gets error -6 (unimplemented) and is disconnected.
    */
   readonly route: 'auth' | 'sasl' | 'close' | 'unknown'
   readonly name: string

@@ -28,25 +28,26 @@ import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
 import type { ReadHandler } from './operation.ts'
 
 /**
- * The maximum number of bytes of a list of names that are written to a reply at once. The rest is
- * sent when the client is ready for it.
+ * At most this many bytes of a list of znode names are written into a reply at once. The rest of
+ * the list is streamed as fast as the client reads it.
  */
 const LIST_MAX_BYTES = 500_000
 
 const requested = new EncodedPath()
 
 /**
- * Returns how many bytes of a list of names are copied into the reply at once. The remaining names
- * are streamed through a `Listing`. A `Listing` needs a bitmap with one bit for each znode in the
- * tree. So streaming saves memory only if the list is larger than that bitmap.
+ * Returns how many bytes of a list of znode names are copied into the reply at once. The remaining
+ * names are streamed by a `Listing`. A `Listing` itself needs memory, namely one bit for each znode
+ * in the tree. So streaming is worthwhile only for a list that is larger than that.
  */
 function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
   return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
 }
 
 /**
- * Checks whether a value or a list of names is copied into the reply instead of being streamed. A
- * short one is always copied. A medium-sized one is copied if the connection has room for it.
+ * Checks whether a znode's value or a list of names is copied into the reply instead of being
+ * streamed. Short data is always copied. Medium-sized data is copied if the connection's memory
+ * limit for output allows it.
  */
 function isCopied(output: Connection['output'], length: number): boolean {
   return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)

@@ -97,9 +97,9 @@ function membershipOf(
   try {
     if (request.newMembers === null) return incremental(request, committed, multiAddress)
     const wanted = parseMembership(request.newMembers, multiAddress)
-    // If standalone mode is disabled or the request has groups, Apache answers an empty member list
-    // with a marshalling error. The reason is the order of its checks: it first requires at least
-    // one participant, and only then checks the number of voters.
+    // Apache answers an empty member list with a marshalling error if standalone mode is disabled
+    // or the request has groups. We do the same. Apache returns that error because it checks for at
+    // least one participant before it checks the number of voters.
     if (wanted.members.length === 0 && (!features.standaloneEnabled || wanted.groups.length > 0)) {
       return ErrorCode.marshallingError
     }

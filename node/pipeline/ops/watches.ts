@@ -104,8 +104,8 @@ interface WatchList {
   /** Checks whether a user who is restricted to certain subtrees may watch a path in this list. */
   readonly may: typeof mayRead
   /**
-   * Returns the event that the client has missed since the zxid `since`, if any. Persistent watches
-   * have no such function, because missed events aren't sent for them.
+   * Returns the event that the client has missed since the zxid `since`, if any. This field is
+   * absent for persistent watches, because their missed events aren't sent.
    */
   readonly missed?: (tree: DataTree, node: number, since: bigint) => EventType | undefined
 }
@@ -164,9 +164,9 @@ function rearm(
       const length = reader.range()
       const path = requested.ofRange(reader.view, reader.rangeStart, length)
       const node = missed === undefined ? NOT_FOUND : tree.find(path)
-      // Replace malformed UTF-8 in the path, but only if no znode was found. If a znode was found,
-      // the path is already well-formed: a znode's path never contains malformed UTF-8 or the
-      // replacement character.
+      // Replace malformed UTF-8 in the path. This can be skipped if a znode was found, because the
+      // path is then well-formed. A znode's path never contains malformed UTF-8 or the replacement
+      // character.
       if (node === NOT_FOUND) path.repair()
       if (subtrees !== undefined && !may(subtrees, path.text)) continue
       const event = missed?.(tree, node, since)
@@ -174,8 +174,8 @@ function rearm(
         if (node === NOT_FOUND || connection.mayRead(tree.acl(node)))
           catchUp(connection, event, path)
       } else if (add(database, connection, path, wanted, mode, true) !== ErrorCode.ok) {
-        // The watch was refused, but clients ignore errors of setWatches and would wait for events
-        // that never come. So disconnect the client, which makes it try another member.
+        // The watch was refused. Clients ignore errors from setWatches, so this client would wait
+        // for events that never come. Disconnect it, so that it tries another member.
         connection.refuse('this member cannot restore all of its watches')
       }
     }

@@ -1,4 +1,7 @@
-/** A client of a member without sockets: it sends what a test wants, and keeps what it receives. */
+/**
+ * A test client that talks to a member without a socket. It sends the requests that a test gives
+ * it, and records what it receives.
+ */
 
 import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
@@ -168,7 +171,7 @@ export class TestClient implements Transport {
     this.member.pipeline.turn(() => this.connection.close('the connection broke'))
   }
 
-  /** Reads `bytes` from the member's queue, or all of it. */
+  /** Reads `bytes` bytes of the output that the member has queued, or all of it by default. */
   drain(bytes: number = this.#queuedBytes): void {
     for (let left = bytes; left > 0 && this.#queued.length > 0; ) {
       const first = this.#queued[0]!
@@ -234,8 +237,9 @@ export class TestClient implements Transport {
     this.session = sessionId(id)
     this.timeoutMs = timeOut
     const { database, pipeline } = this.member
-    // The member may not know the session yet. While a local session is becoming global, it may
-    // move to this member before this member has applied the createSession transaction.
+    // If local sessions are possible, this member's database may not contain the session yet. While
+    // a local session is becoming global, its client may reconnect to this member before this
+    // member has applied the createSession transaction.
     const mayBeLocal = pipeline.config.sessions.localEnabled || pipeline.config.client.tlsRequired
     const isKnown = id === 0n || mayBeLocal || database.sessions.has(this.session)
     invariant(isKnown, 'a session is told of when its transaction is applied')

@@ -72,7 +72,7 @@ export class TimedMember extends TestMember {
     this.loop.spentMs += SLICE_MS
   }
 
-  /** Runs until nothing is in flight or in the queue. */
+  /** Runs the event loop until every logged transaction is durable and no work is queued. */
   finish(): void {
     while (this.undelivered > 0 || !this.loop.isIdle) {
       this.settle()

@@ -50,7 +50,7 @@ export class RecordingLog implements Log {
   }
 }
 
-/** For tests without a compressed snapshot. */
+/** A `Compression` that leaves the bytes unchanged, for tests that use no compressed snapshots. */
 export const noCompression: Compression = {
   gzip: (into: ByteSink): ByteSink => into,
   gunzip: (from: ByteSource): ByteSource => from,

@@ -1,8 +1,10 @@
 /**
- * Decides what a learner does with its data when it connects to its leader. The learner can build
- * on its data, replace the data with a snapshot, or refuse to join and leave the data untouched
- * (consensus.md "Wrong disks"). Usually it is enough to compare which transactions the two disks
- * have in each epoch (`terms.ts`). If that isn't enough, the learner compares the checksum of one
+ * Decides what a learner does with its data when it connects to its leader (consensus.md "Wrong
+ * disks"). The learner can keep its data and catch up, replace the data with a snapshot, or refuse
+ * to join and leave the data untouched.
+ *
+ * To decide, the learner compares which transactions it and the leader have in each epoch
+ * (`terms.ts`). That is usually enough. If it isn't, the learner compares the checksum of one
  * transaction, and examines the leader's snapshot.
  */
 
@@ -57,8 +59,9 @@ export class DiskAdmission {
    */
   #needsSnapshot = false
   /**
-   * True if this member must examine the leader's snapshot before accepting it, because nothing
-   * else shows whether the leader's history continues this member's.
+   * True if this member must examine the leader's snapshot before accepting it. That is needed when
+   * there is no other evidence that the leader's history is a continuation of this member's
+   * history.
    */
   #isOnTrial: boolean
 
@@ -74,9 +77,10 @@ export class DiskAdmission {
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
-    // This member's history is ahead of the leader's by epoch and zxid. But the leader's disk
-    // report may show that our history is obsolete, or lacks acknowledged writes. In that case, ask
-    // for a snapshot. If we reported our epoch and zxid instead, the leader would step down.
+    // Judging by epoch and zxid, this member may be ahead of the leader. If we reported that epoch
+    // and zxid, the leader would step down. But the leader's report about its disk may show that
+    // our history is obsolete, or lacks acknowledged writes. In that case, ask for a snapshot
+    // instead.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
       const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -88,8 +92,8 @@ export class DiskAdmission {
   /**
    * The ensemble id that this member will have after the synchronisation. If the leader has no id,
    * this member can't be sure that its own id is still the ensemble's. It then marks its id as
-   * provisional instead of final. It keeps the id's value, so that the next leader doesn't have to
-   * choose a new one.
+   * provisional. It doesn't discard the id, so that the next leader doesn't have to choose a new
+   * one.
    */
   get ensembleId(): bigint {
     const { ensembleId } = this.#own
@@ -99,8 +103,8 @@ export class DiskAdmission {
   }
 
   /**
-   * Whether the leader has an ensemble id. This member's own ensemble id can change from
-   * provisional to final only under a leader that has one.
+   * Whether the leader has an ensemble id. If this member's own ensemble id is still provisional,
+   * it can become final only under a leader that has an id.
    */
   get hasLeaderId(): boolean {
     return (this.#leaderId ?? NO_ID) !== NO_ID
@@ -120,11 +124,13 @@ export class DiskAdmission {
   }
 
   /**
-   * Handles a leader whose epoch is lower than one that this member has accepted from another
-   * leader. By accepting that epoch, this member promised not to acknowledge proposals of older
-   * epochs, and the other leader may rely on the promise. So if the present leader has a quorum,
-   * this member joins it only as an observer. It serves clients, but its acks don't count until the
-   * next epoch. Returns whether to keep the link to the leader.
+   * Called when the leader's epoch is lower than an epoch that this member has accepted from
+   * another leader. Returns whether to keep the link to the present leader.
+   *
+   * By accepting the higher epoch, this member promised not to acknowledge proposals of older
+   * epochs. The other leader may rely on that promise. So this member joins the present leader only
+   * as an observer, and only if that leader has a quorum. This member then serves clients, but its
+   * acks don't count until the next epoch.
    */
   mayObserve(epoch: number): boolean {
     const { disk, isObserver, survey } = this.#core
@@ -134,9 +140,9 @@ export class DiskAdmission {
       return false
     }
     if (epoch < currentEpoch && resync === undefined) {
-      // A quorum follows this leader, yet this disk has a higher epoch than the leader. If a quorum
-      // of this ensemble had ever established that higher epoch, the leader's epoch would be higher
-      // still. So the disk's epoch was never established in this ensemble.
+      // A quorum follows this leader, yet this member's disk has a higher epoch than the leader.
+      // That higher epoch can't have been established by a quorum of this ensemble. If it had been,
+      // the leader would have chosen an even higher epoch.
       const what = `the ensemble is in epoch ${epoch}, the data here is of epoch ${currentEpoch}`
       const isReported = survey.reports.has(Number(this.#decision.leader))
       const isOurs = isSameEnsemble(this.#own.ensembleId, this.#decision.ensembleId)
@@ -160,9 +166,9 @@ export class DiskAdmission {
     this.#leaderId = ensembleId
     this.#leader = leader
     if (leader !== undefined) this.#core.survey.hear(Number(this.#decision.leader), leader)
-    // The zxid in the packet is normally the last one that both histories share. But if this member
-    // has asked for a snapshot, it hasn't told the leader where its log really ends. In that case
-    // the zxid in the packet means nothing.
+    // The zxid in the packet is normally the last one that both histories share. But a member that
+    // asks for a snapshot doesn't tell the leader where its log really ends. The leader then can't
+    // know the last shared zxid, so we ignore the one in the packet.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
     const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
     const { hasNoRecord } = this.#core.disk
@@ -203,9 +209,9 @@ export class DiskAdmission {
   }
 
   /**
-   * Whether the leader runs Apache and was elected by different voters than those in this member's
-   * committed configuration. If the voters were changed by a reconfig, the leader has every
-   * acknowledged change. Otherwise it may lack some.
+   * Whether the leader runs Apache, and was elected by voters that differ from those in this
+   * member's committed configuration. Such a leader is sure to have every acknowledged write only
+   * if the voters were changed by a reconfig.
    */
   get #isOfOtherVoters(): boolean {
     const { members, survey } = this.#core
@@ -215,19 +221,20 @@ export class DiskAdmission {
   /** Whether a snapshot may replace the local tree. */
   mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
     const { ensembleId, last, terms, znodes } = this.#own
-    // `isHeld` means that the leader has this member's last write. A difference between the trees
-    // is then harmless if our log ends with extra transactions that the leader lacks. `isPrefix`
-    // means that no such extra transactions are known, so they can't explain a difference.
+    // `isHeld` is true if the leader has this member's last write. The two trees may then still
+    // differ harmlessly, if our log ends with extra transactions that the leader lacks. `isPrefix`
+    // is true if we know of no such extra transactions. In that case, a difference between the
+    // trees has no harmless explanation.
     const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
     const isHeld = holdsLastWrite(this.#leader, this.#own)
     if (znodes === 0 || (isHeld && !(continues === 'no' && isPrefix))) return true
     if (this.#isRecovered) return this.#object(DIFFERS, true)
     if (this.#isOfOtherVoters) {
       if (continues === 'behind') return this.#refuse(LACKS, false)
-      // The leader was elected by different voters than the ones we knew. If their configuration
-      // version (a zxid) has the counter 0, it doesn't come from a reconfig. Nothing then proves
-      // that the leader has all our changes, because we have compared only a sample of the two
-      // trees. So save a copy of the local data.
+      // The leader was elected by different voters than the ones we knew. The version of their
+      // configuration is a zxid. If its counter is 0, the new voters don't come from a reconfig, so
+      // the leader may lack some of our writes. Comparing the two trees can't rule that out,
+      // because we compare only a sample. So save a copy of the local data.
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
     const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
@@ -236,8 +243,9 @@ export class DiskAdmission {
     if (!isRepair && (continues === 'no' || (hasForeignId && continues !== 'yes'))) {
       return this.#object(DIFFERS, true)
     }
-    // The snapshot has none of our znodes. Either it is from another ensemble, or clients have
-    // deleted everything. Only the ensemble id can tell these cases apart.
+    // `unrelated` means that the snapshot has none of our znodes. Either it is from another
+    // ensemble, or clients have deleted everything. Only the ensemble id can tell these cases
+    // apart.
     if (continues === 'unrelated' && !isOurs) {
       this.#setAside ??= 'the leader has none of the znodes here'
     } else if (continues === 'no' || continues === 'unclear') this.#setAside ??= DIFFERS
@@ -246,8 +254,9 @@ export class DiskAdmission {
   }
 
   /**
-   * Disconnects from the leader in order to ask for a snapshot, if a DIFF or TRUNC would start from
-   * a transaction that the leader doesn't have. Returns true if it has disconnected.
+   * Checks whether a DIFF or TRUNC would start from a transaction that the leader doesn't have. If
+   * so, this member disconnects from the leader, so that it can ask for a snapshot on its next
+   * connection. Returns true if it has disconnected.
    */
   asksForSnapshot(): boolean {
     if (!this.#needsSnapshot || this.#core.disk.resync !== undefined) return false
@@ -257,10 +266,11 @@ export class DiskAdmission {
   }
 
   /**
-   * Called when a synchronisation starts. The leader is about to replace everything in the local
-   * history after the zxid `start`. If `start` is lower than a zxid that this member knows to be
-   * committed, the leader lacks committed transactions. This check is only needed with an Apache
-   * leader, because other leaders describe their history beforehand in an ANCESTRY packet.
+   * Called when a synchronisation starts, to check whether the leader lacks committed transactions.
+   * The leader is about to replace everything in the local history after the zxid `start`. So it
+   * lacks such transactions if this member knows that a later zxid was committed. The check is
+   * needed only with an Apache leader, because other leaders describe their history beforehand in
+   * an ANCESTRY packet.
    */
   onStart(kind: SyncKind, start: Zxid): void {
     this.#isSnapshot = kind === 'snap'
@@ -277,8 +287,9 @@ export class DiskAdmission {
   }
 
   /**
-   * Adds the steps that record the leader's history on disk. Call this after that history has
-   * replaced the local one in memory.
+   * Appends to `steps` the disk operations that are needed for adopting the leader's history, such
+   * as storing the ensemble id. If the local data must be saved first, that step is put at the
+   * front. Call this after the leader's history has replaced the local one in memory.
    */
   addSteps(steps: Step[]): void {
     const { history } = this.#core
@@ -292,16 +303,16 @@ export class DiskAdmission {
   }
 
   /**
-   * Handles a local tree whose digest differs from the leader's although the zxids match. The
+   * Called when this member's tree has a different digest than the leader's at the same zxid. The
    * member asks the leader for a snapshot to repair the tree, but at most once per epoch. If the
    * digests still differ after the snapshot, the leader must be computing them differently, and
    * another snapshot wouldn't help.
    */
   onWrongTree(epoch: number): void {
-    // Stop assuming that the other members' disks match this one. Then, if this member becomes
-    // leader before its tree is repaired, it sends snapshots to its Apache learners. After a mere
-    // DIFF, their trees would differ from the leader's, and Apache keeps serving even if its digest
-    // is wrong.
+    // Stop assuming that the other members' disks match this one. This matters if this member
+    // becomes leader before its tree is repaired. It will then send its Apache learners a snapshot
+    // instead of a DIFF. A DIFF would leave them with a different tree than the leader's, and
+    // Apache keeps serving even if its digest is wrong.
     this.#core.survey.doubtDisk(undefined)
     const reason = 'the tree differs from that of the leader'
     if (!this.#core.disk.repairTree(epoch, reason)) return
@@ -311,17 +322,19 @@ export class DiskAdmission {
 
   /**
    * Called when following the leader would lose acknowledged changes. Returns true if that loss is
-   * allowed, and otherwise refuses the leader. An administrator (with `zk recover`) or an oracle
-   * can allow the loss. It is also allowed if the leader runs Apache and a quorum of the committed
-   * voters follows it, because `zk recover` can't be sent to an Apache leader.
+   * allowed. Otherwise it refuses to follow the leader, and returns false.
+   *
+   * An administrator can allow the loss with `zk recover`, and so can an oracle (the tie-breaker
+   * for two voters). `zk recover` can't be sent to an Apache leader. So with such a leader, the
+   * loss is allowed if a quorum of the committed voters follows it.
    */
   #object(what: string, isDifferent: boolean): boolean {
     const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
-    // To be sure that a quorum follows the leader, also compare the epoch in the votes with the
-    // epoch that the leader has announced. Votes contain a leader's new epoch only after that
-    // leader is established.
+    // To be sure that a quorum follows the leader, also check that the epoch in the votes equals
+    // the epoch that the leader has announced. The two match only once the leader is established,
+    // because votes don't contain its new epoch before then.
     const isFollowed = isEstablished && peerEpoch === BigInt(this.#epoch) && !this.#isOfOtherVoters
     const isOverruled = this.#core.options.hasOracle || (this.#leader === undefined && isFollowed)
     if (!isRecovered && (hasForeignId || !isOverruled)) return this.#refuse(what, isDifferent)

@@ -16,8 +16,8 @@ import { acknowledgedOf, lacksAcknowledged } from './verdict.ts'
 /** The newest transaction in the leader's history that the learner may also have. */
 export interface CommonPoint {
   /**
-   * The transaction's zxid, or UNUSED_ZXID if the leader's history doesn't reach back far enough to
-   * contain such a transaction.
+   * The zxid of the common transaction. It is UNUSED_ZXID if the leader's history doesn't reach
+   * back that far.
    */
   readonly zxid: Zxid
   readonly entry: Uint8Array | undefined
@@ -59,7 +59,10 @@ export interface AncestryEvidence {
   readonly leader: DiskReport | undefined
   /** The newest zxid that both histories have, or UNUSED_ZXID. */
   readonly common: Zxid
-  /** Whether the checksums at `common` match. Undefined if they cannot be compared. */
+  /**
+   * Whether the leader's and the learner's transactions with the zxid `common` have the same
+   * checksum. Undefined if the checksums can't be compared.
+   */
   readonly isSameTxn: boolean | undefined
 }
 
@@ -100,8 +103,8 @@ export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
 }
 
 /**
- * Whether the learner and the leader may have different transactions under the same zxid. DIFF and
- * TRUNC rely on zxids, so the learner then needs a snapshot.
+ * Checks whether the learner needs a snapshot, because it may have a different transaction than the
+ * leader under the same zxid. DIFF and TRUNC can't repair that, because they rely on zxids.
  */
 export function needsSnapshot(evidence: AncestryEvidence): boolean {
   if (evidence.isSameTxn === false || haveSameTerm(evidence) === false) return true
@@ -109,10 +112,10 @@ export function needsSnapshot(evidence: AncestryEvidence): boolean {
 }
 
 /**
- * Checks whether the leader's history is known to contain the learner's last write. That write must
- * also be from an epoch before `epoch`. The check compares the two members' records of each epoch's
- * first and last transaction (see `terms.ts`). The result is always true for a learner without
- * znodes.
+ * Checks whether the leader's history is known to contain the learner's last write. If `epoch` is
+ * given, that write must also be from an earlier epoch. Each member records the first and last
+ * transaction of every recent epoch (`terms.ts`), and the check compares these records. The result
+ * is always true for a learner without znodes.
  */
 export function holdsLastWrite(
   leader: DiskReport | undefined,
@@ -125,9 +128,10 @@ export function holdsLastWrite(
 }
 
 /**
- * Checks whether the leader's ensemble id differs from the learner's, and nothing proves that their
- * histories share a transaction. There are two possible proofs: equal checksums of a transaction,
- * or matching records of that transaction's epoch (see `terms.ts`).
+ * Checks whether the leader and the learner may have unrelated histories. That is the case if their
+ * ensemble ids differ and nothing proves that they share a transaction. Equal checksums of a
+ * transaction are such a proof. So are matching records of that transaction's epoch (see
+ * `terms.ts`).
  */
 function isUnproven(evidence: AncestryEvidence): boolean {
   const { common, isSameTxn, leaderId, own } = evidence

@@ -45,8 +45,8 @@ export class DiskRules {
 
   /**
    * Handles a member's disk report, and returns its effect on the election. `candidates` means that
-   * the set of members that may lead has changed. `ownVote` means that this member's history has
-   * begun or ceased to conflict with another member's.
+   * the set of members that may lead has changed. `ownVote` means that a conflict between this
+   * member's history and another member's has appeared or gone away.
    */
   onReport(from: PeerId, state: SenderState): 'nothing' | 'candidates' | 'ownVote' {
     const { me } = this.#core
@@ -62,9 +62,9 @@ export class DiskRules {
   }
 
   /**
-   * Returns this member's own vote. If its history conflicts with another member's, it doesn't vote
-   * for itself. Apache's members know nothing of the conflict, so they could otherwise adopt that
-   * vote and elect this member.
+   * Returns this member's own vote. If its history conflicts with another member's, this member
+   * doesn't vote for itself. Members that run Apache know nothing of the conflict, so they could
+   * adopt such a vote and elect this member.
    */
   ownVote(): Vote {
     const vote = this.#core.ownVote()
@@ -75,10 +75,10 @@ export class DiskRules {
   }
 
   /**
-   * The votes of the other voters, if this member has lost data and has regained its right to vote
-   * by hearing from all of them. Otherwise the list is empty. Such a member no longer knows what it
-   * has acknowledged. So in every election round, it must support only a candidate whose history is
-   * at least as new as the best of these votes.
+   * Returns the other voters' votes if this member lost its data, and may vote again only because
+   * it has heard from all of them. Otherwise returns an empty list. Such a member no longer knows
+   * what it has acknowledged. So in every election round, it may support a candidate only if the
+   * candidate's history is at least as new as the best of these votes.
    */
   get votesForLostHistory(): readonly Vote[] {
     if (!this.#core.disk.hasHeardAll) return []
@@ -90,8 +90,8 @@ export class DiskRules {
   }
 
   /**
-   * Whether the vote is for this member although it has withdrawn as a candidate. Apache's members
-   * may still pass such a vote on.
+   * Whether the vote is for this member, although this member has stopped standing for election
+   * (see `suspendRecovery`). Members that run Apache may still pass such a vote on.
    */
   isWithdrawn({ leader }: Vote): boolean {
     return Number(leader) === this.#core.me && this.#core.disk.isRecoverySuspended
@@ -114,8 +114,8 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member loses its right to vote because of this notification. That happens
-   * if its own disk is empty and the sender has data.
+   * Checks whether this notification makes this member lose its right to vote. That happens if this
+   * member's disk is empty and the sender has data.
    */
   loseVoteBy({ zxid }: Notification): boolean {
     if (zxid <= 0n || !this.#core.disk.seeHistory()) return false
@@ -128,10 +128,10 @@ export class DiskRules {
   }
 
   /**
-   * Returns whether this member may vote again because an administrator has chosen the sender's
-   * data with `zk recover`. That choice accepts the loss of this member's data, but only up to the
-   * time of the recovery. So it doesn't count if the sender has entered a later epoch, in which
-   * this member may have acknowledged transactions and then lost them.
+   * Checks whether this member may vote again because an administrator has chosen the sender's data
+   * with `zk recover`. With that choice, the administrator accepts the loss of whatever this member
+   * had stored before the recovery. The choice no longer counts once the sender has entered a later
+   * epoch. This member may have acknowledged new transactions in that epoch, and then lost them.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
@@ -144,10 +144,10 @@ export class DiskRules {
 
   /**
    * Lets this member vote again after it has lost transactions, provided that it has heard from
-   * every other voter. Voting earlier would be unsafe: a committed transaction might survive only
-   * on a member that is down, and a leader could be elected without it. After all voters have been
-   * heard, no newer history can appear. Returns the other voters' votes if this member may vote
-   * again.
+   * every other voter. Voting earlier would be unsafe. A committed transaction might survive only
+   * on a member that is down, and a leader could be elected that lacks the transaction. Once every
+   * voter has sent its vote, this member knows the newest history that exists. Returns the other
+   * voters' votes if this member may vote again.
    */
   regainVoteByAll(): ReadonlyMap<PeerId, Notification> | undefined {
     const { disk, members, me, history, survey } = this.#core
@@ -168,9 +168,9 @@ export class DiskRules {
   /**
    * Decides whether to refuse an established leader without even connecting to it, so that nothing
    * is written to this member's disk. We refuse only if both this member and the leader have
-   * changes that the other lacks. If only the leader seems to lack changes, its notification may
-   * just be old. `DiskAdmission` decides all other cases after connecting, using the leader's
-   * current state.
+   * changes that the other lacks. It isn't enough that the leader seems to lack some of our
+   * changes, because the leader's notification may just be old. `DiskAdmission` decides all other
+   * cases after connecting, using the leader's current state.
    */
   staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
     const { options, survey } = this.#core
@@ -184,8 +184,8 @@ export class DiskRules {
   }
 
   /**
-   * Returns the observers that this election should wait for. While this member was down, a
-   * reconfig may have made one of those observers a voter.
+   * Returns the observers that this election should wait for. A reconfig may have turned an
+   * observer into a voter while this member was down, and this member wouldn't know that yet.
    */
   awaitedObservers(): readonly PeerId[] {
     const { history, isReporting, me, members, survey } = this.#core

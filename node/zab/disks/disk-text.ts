@@ -60,8 +60,8 @@ export function otherVotersText(ids: readonly number[], voters: readonly number[
 
 /**
  * Returns instructions for discarding a member's data and resetting its server list. The list must
- * be reset because a recovery may have changed the voters in it. With that list, the member would
- * become leader with an empty tree, and replicate that tree to the others.
+ * be reset because a recovery may have changed the voters in it. If the member kept the changed
+ * list, it would become leader with an empty tree, and replicate that tree to the others.
  */
 export function giveUpText(whom: string): string {
   return (

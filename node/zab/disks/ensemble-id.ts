@@ -1,7 +1,8 @@
 /**
- * The 64-bit id of an ensemble. Apache members can't store an id. So the id is chosen by the first
- * leader that has a quorum of zkcluster members. Each of these members writes the id to disk before
- * it acknowledges NEWLEADER, so every later leader of the ensemble has the id.
+ * The 64-bit id of an ensemble. Apache members can't store an id, so an ensemble gets one only when
+ * a leader first has a quorum of zkcluster members. That leader chooses the id. Each member of its
+ * quorum writes the id to disk before it acknowledges NEWLEADER, so every later leader of the
+ * ensemble has the id.
  *
  * A new id is provisional, and another leader may still choose a different one. The id becomes
  * final when a leader that uses it is established. A final id has its lowest bit set.
@@ -16,8 +17,8 @@ export const NO_ID = 0n
 const CONFIRMED = 1n
 
 /**
- * Turns a former ensemble id or a random number into a provisional id, by clearing the bit that
- * marks an id as final.
+ * Returns a provisional ensemble id, made from an earlier ensemble id or from a random number. It
+ * clears the lowest bit, which marks an id as final.
  */
 export function proposedId(id: bigint): bigint {
   return id & ~CONFIRMED

@@ -2,10 +2,10 @@
  * Tracks members that report a different set of voters than ours, although no reconfig produced
  * that set (consensus.md "Two ensembles").
  *
- * Their configuration may have a higher version than ours without being newer. When members start
- * from a static file, they use their first epoch with the counter 0 as the configuration's version.
- * This zxid is higher than that of any earlier reconfig, even if these members know nothing of that
- * reconfig.
+ * Their configuration may have a higher version than ours without being newer. A version is a zxid.
+ * Members that start from a static file use the zxid at the start of their first epoch as the
+ * version. That zxid is higher than the zxid of any earlier reconfig, even one that these members
+ * know nothing about.
  *
  * zkcluster members send a report about their disk, which shows what data we would lose by
  * following them. Apache members send no such report.
@@ -26,9 +26,9 @@ export class OtherVoters {
    */
   readonly #claims = new Map<PeerId, bigint>()
   /**
-   * The versions of configurations that other members have reported, but that turned out to belong
-   * to a different history. This member found that out when it checked their leader, and refused to
-   * follow it.
+   * The versions of configurations that are known to belong to a different history than ours. A
+   * version is added when this member has checked the history of a leader with that configuration,
+   * and has refused to follow that leader.
    */
   readonly #refuted = new Set<bigint>()
 
@@ -48,9 +48,9 @@ export class OtherVoters {
   hear(from: PeerId, { config: text, disk }: Notification, isNew: boolean): void {
     const { isReconfigEnabled, proven } = this.#members
     this.#claims.delete(from)
-    // Ignore the sender's configuration if reconfig is disabled, or if our own member is new. A new
-    // member uses its configuration file only to find the other members, so that file may list
-    // different voters than the ensemble has.
+    // Ignore the sender's configuration if reconfig is disabled, or if this member is new. A new
+    // member can't judge whether the sender's voters are wrong. Its own configuration file serves
+    // only to find the other members, and may list different voters than the ensemble has.
     if (!isReconfigEnabled || (isNew && proven.version === 0n)) return
     const config = parseConfig(text ?? '')
     if (config === undefined || hasSameVoters(config, proven)) return
@@ -61,8 +61,8 @@ export class OtherVoters {
 
   /**
    * Checks whether to ignore a member that reports a different set of voters. If that set comes
-   * from a static configuration file, we normally ignore the member. The exception is when so many
-   * of our own voters report this set that the remaining ones can't form a quorum.
+   * from a static configuration file, the member is normally ignored. But it isn't ignored if the
+   * voters that report this set are needed for a quorum of our own configuration.
    */
   isIgnored(id: PeerId): boolean {
     const { committed, proven } = this.#members

@@ -127,8 +127,8 @@ export class OwnDisk {
   }
 
   /**
-   * True if the disk stores neither an ensemble id nor a committed zxid. That is the case if it is
-   * new, or if its files are in Apache's format. We must then assume that it may have lost
+   * True if the disk stores neither an ensemble id nor a committed zxid. That is the case for a new
+   * disk, and for files in Apache's format. We must then assume that the disk may have lost
    * transactions, and that every transaction on it may have been committed.
    */
   get hasNoRecord(): boolean {
@@ -137,8 +137,9 @@ export class OwnDisk {
 
   /**
    * Whether the disk has no transaction and was never synchronised with a leader. A current epoch
-   * above 0 normally proves a synchronisation. But the epoch is ignored if `hasNoRecord` is true,
-   * because the transaction log may have been deleted while the epoch files remained.
+   * above 0 normally proves that it was synchronised. But that epoch is ignored if the disk stores
+   * neither an ensemble id nor a committed zxid (`hasNoRecord`). In that case, the transaction log
+   * may have been deleted while the epoch files remained.
    */
   get #isEmpty(): boolean {
     return this.#history.last === 0n && (this.#currentEpoch === 0 || this.hasNoRecord)
@@ -161,7 +162,8 @@ export class OwnDisk {
   }
 
   /**
-   * Whether the disk was evidently replaced. Such a member may help to elect a member that has
+   * Whether this member's disk seems to have been replaced: it is empty and not marked as new,
+   * although another voter holds transactions. Such a member may help to elect a member that has
    * data, but must not become the leader itself.
    */
   get isReplaced(): boolean {
@@ -190,8 +192,8 @@ export class OwnDisk {
 
   /**
    * The current epoch that this member reports to others. If the log has lost transactions, the
-   * epoch files may name a later epoch than the log reaches. The epoch of the last logged
-   * transaction is then reported instead.
+   * currentEpoch file may name an epoch that the log no longer reaches. In that case, the member
+   * reports the epoch of its last logged transaction instead.
    */
   get statedEpoch(): number {
     const isLost = this.#isIncomplete || this.isUnprovenEmpty
@@ -218,9 +220,9 @@ export class OwnDisk {
   }
 
   /**
-   * Builds the report that describes this member's disk. Its `lastWrite` is the zxid of the last
-   * change to a znode. Logged transactions that haven't been applied to the tree yet are assumed to
-   * be such changes.
+   * Builds the report that describes this member's disk. The report's `lastWrite` is the zxid of
+   * the last change to a znode. If the log has transactions that haven't been applied to the tree
+   * yet, we assume that they change znodes.
    */
   report(tree: TreeFacts): Omit<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const { last, terms } = this.#history
@@ -268,8 +270,9 @@ export class OwnDisk {
   }
 
   /**
-   * Records that another voter holds transactions. Returns whether this member loses its vote as a
-   * result.
+   * Records that another voter holds transactions, so the ensemble isn't new. If this member's disk
+   * is empty, that may show that the member has lost its data. Returns true if the member may no
+   * longer vote as a result.
    */
   seeHistory(): boolean {
     const wasBlank = this.isBlank
@@ -278,8 +281,8 @@ export class OwnDisk {
   }
 
   /**
-   * Records that every other voter has reported its last zxid. No voter can then turn up later with
-   * a newer history.
+   * Records that this member has heard the last zxid of every other voter. It then knows which
+   * voter has the newest history.
    */
   hearAll(): void {
     invariant(this.isBlank, 'only a member without a vote waits for all voters')
@@ -331,9 +334,9 @@ export class OwnDisk {
 
   /**
    * Suspends a recovery that chose this member's data. This is needed if Apache members have kept
-   * serving without that data. The recovery gave this member a high epoch, so it would win their
-   * next election and undo their writes. This member therefore doesn't stand for election until an
-   * administrator decides again.
+   * serving without that data. The recovery gave this member a high epoch, so it would win the
+   * Apache members' next election and undo their writes. To prevent that, this member doesn't stand
+   * for election until an administrator decides again.
    */
   suspendRecovery(): void {
     invariant(this.isChosen, 'only a recovery that waits for its quorum is suspended')
@@ -362,8 +365,8 @@ export class OwnDisk {
   }
 
   /**
-   * Makes the next synchronisation use a snapshot. `setAside` asks to save a copy of the local data
-   * first, and a later call without it doesn't cancel that copy. Both requests stay in effect until
+   * Requires the next synchronisation to use a snapshot. If `setAside` is given, a copy of the
+   * local data is saved first, even if a later call omits `setAside`. These requirements last until
    * the data is replaced, or until `endTrial` cancels them.
    */
   requireSnapshot({ isOnTrial, setAside }: Resync): void {
@@ -371,9 +374,9 @@ export class OwnDisk {
   }
 
   /**
-   * Cancels the request for a snapshot, if the snapshot was to be examined before being installed
-   * (`isOnTrial`). Call this when this member leaves the leader that would have sent the snapshot.
-   * The local data stays as it is.
+   * Cancels the request for a snapshot if `isOnTrial` is set, which means that the snapshot would
+   * have been examined before it was installed. The local data stays as it is. Call this when this
+   * member leaves the leader that would have sent the snapshot.
    */
   endTrial(): void {
     if (this.#resync?.isOnTrial === true) this.#resync = undefined
@@ -391,9 +394,9 @@ export class OwnDisk {
   }
 
   /**
-   * Records the leader's epoch if it is below the epoch that this member has accepted. The member
-   * may then only observe. Pass undefined once the leader's epoch is high enough for this member to
-   * vote again.
+   * Records that the leader's epoch, `epoch`, is lower than the epoch that this member has
+   * accepted. This member may then act only as an observer. Pass undefined once the leader's epoch
+   * is high enough for this member to vote again.
    */
   observe(epoch: number | undefined): void {
     invariant((epoch ?? -1) < this.#acceptedEpoch, 'a voter observes only below its promise')

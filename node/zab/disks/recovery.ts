@@ -42,9 +42,9 @@ export interface Situation {
 }
 
 /**
- * Checks whether sessions survive the recovery. They survive only if the chosen member is the
- * leader and all former voters remain voters. In any other case, a client may believe that it holds
- * a lock whose znode is missing from the chosen data. So the sessions must end.
+ * Checks whether sessions survive the recovery. They survive only if the member whose data is kept
+ * is the current leader, and all former voters remain voters. In any other case the sessions must
+ * end, because a client may believe that it holds a lock whose znode is missing from the kept data.
  */
 export function keepsSessions(
   isLeading: boolean,
@@ -55,10 +55,10 @@ export function keepsSessions(
 }
 
 /**
- * Checks whether a new leader with this history must end all sessions. After a recovery, the first
- * transactions close the old sessions, and `closings` says how many there are. If the history has
- * fewer transactions since the recovery, no new session can have been created yet. All existing
- * sessions are then old ones, and must be ended.
+ * Checks whether a new leader with this history must end all sessions. The first transactions after
+ * a recovery close the old sessions, and `recovery.scope.closings` is the number of those
+ * transactions. If fewer transactions have followed the recovery, the closing is unfinished, and no
+ * new session can have been created yet. So all existing sessions are old ones, and must be ended.
  */
 export function mustEndSessions({ recovery, terms }: Lineage): boolean {
   if (recovery?.scope === undefined) return false
@@ -70,9 +70,10 @@ export function mustEndSessions({ recovery, terms }: Lineage): boolean {
 }
 
 /**
- * Returns a token that shows whether the state of the disks has changed since an administrator
- * looked at it. The token changes with every recovery that this member hears of. While the member
- * is serving, new writes don't change the token. This member's disk must come first in `disks`.
+ * Returns a token that describes the state of the disks. Comparing two tokens shows whether that
+ * state has changed since an administrator looked at it. The token changes with every recovery that
+ * this member hears of. New writes change it only if the member isn't serving. This member's disk
+ * must come first in `disks`.
  */
 export function stateToken(disks: Disks, isServing: boolean): string {
   const [own] = disks.values()
@@ -81,8 +82,8 @@ export function stateToken(disks: Disks, isServing: boolean): string {
 }
 
 /**
- * Returns the message that refuses a recovery on `me`, because the Apache members `ids` can serve
- * without it.
+ * Returns the error message for a recovery on the member `me` that is refused because the Apache
+ * members `ids` can keep serving without `me`.
  */
 export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
@@ -130,9 +131,9 @@ export function planRecovery(
   const former = votersOf(committed).map(({ id }) => id)
   const roles = voters ?? former
   const others = committed.members.map(({ id }) => id).filter(id => !roles.includes(id))
-  // `closings` is the number of sessions that the recovery must close. If sessions don't survive,
-  // make it at least 1, even if no session is known. The last transactions in the log may not have
-  // been applied yet, and one of them may create a session.
+  // `closings` is the number of sessions that the recovery must close. If sessions don't survive
+  // the recovery, it must be at least 1, even if we know of no session. That is because the last
+  // transactions in the log may not have been applied yet, and one of them may create a session.
   const closings = keepsSessions(isLeading, former, roles) ? 0 : Math.max(1, sessions)
   const newest = disks.map(({ last }) => last).reduce((a, b) => (b > a ? b : a))
   // Detect a recovery that was requested with the file `recover` in dataDir. Such a recovery runs

@@ -10,7 +10,12 @@ import type { Core } from '../core.ts'
 import { splitText } from './disk-text.ts'
 import { isForeign } from './ensemble-id.ts'
 
-/** This interval and the next two are measured in half ticks. */
+/**
+ * These three times are in half ticks:
+ * - ASK_EVERY: how often this member asks other members who their leader is.
+ * - FORGET_AFTER: how long it remembers that a member has named a different leader.
+ * - WARN_EVERY: how often it repeats its warning about a second ensemble.
+ */
 const ASK_EVERY = 4
 const FORGET_AFTER = 4 * ASK_EVERY
 const WARN_EVERY = 15 * ASK_EVERY
@@ -23,8 +28,9 @@ const WARN_EVERY = 15 * ASK_EVERY
 const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE }
 
 /**
- * Checks whether the notification is the dummy vote `QUESTION`. A member that sends this vote isn't
- * really looking for a leader. Its next notification names the leader that it has.
+ * Checks whether the notification is the dummy vote `QUESTION`, with which a member asks who our
+ * leader is. The sender isn't really looking for a leader. Its next notification names its own
+ * leader.
  */
 export function isQuestion({ leader, round }: Notification): boolean {
   return leader === QUESTION.leader && round === QUESTION.round
@@ -47,9 +53,8 @@ export class SplitWatch {
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
   /**
-   * The members that have sent an election vote since our last round of questions. We needn't ask
-   * these members who their leader is, because they are looking for one and send their votes
-   * anyway.
+   * The members that have sent an election vote since we last asked members who their leader is. We
+   * needn't ask these members, because they are looking for a leader and send their votes anyway.
    */
   readonly #looking = new Set<PeerId>()
   #halfTicks = 0
@@ -98,8 +103,8 @@ export class SplitWatch {
     }
     const [former, lastAt] = [this.#sightings.get(from), this.#halfTicks]
     const firstAt = former?.leader === leader ? former.firstAt : lastAt
-    // A member repeats its last vote on every new connection, so a vote may be outdated. So we
-    // trust the vote only if we have sent our dummy vote `QUESTION` since the member first named
+    // A member repeats its last vote on every new connection, so this vote may be outdated. Trust
+    // it only if we have asked again who the leader is (`QUESTION`) since the member first named
     // this leader.
     const isConfirmed =
       firstAt < this.#askedAt && lastAt - firstAt >= this.#graceHalfTicks(from, vote)
@@ -111,8 +116,8 @@ export class SplitWatch {
 
   /**
    * Asks other members at intervals who their leader is, and returns the ids of the members that
-   * were asked. The question is a dummy vote, so the caller must follow it with this member's real
-   * vote. `learners` are the ids of this member's learners.
+   * were asked. The question takes the form of a dummy vote, so the caller must then send this
+   * member's real vote to the same members. `learners` are the ids of this member's learners.
    */
   onHalfTick(learners: readonly PeerId[]): readonly PeerId[] {
     const { me, members } = this.#core
@@ -135,9 +140,9 @@ export class SplitWatch {
   }
 
   /**
-   * Checks whether a vote that names another leader still comes from our own ensemble. That can
-   * happen if the sender or this member is an observer. An observer master tells its observers the
-   * epoch but not the leader, so an observer may still name a former leader.
+   * Checks whether a vote comes from our own ensemble although it names a different leader than
+   * ours. That can happen if the sender or this member is an observer. An observer master tells its
+   * observers the epoch, but not who the leader is. So an observer may still name a former leader.
    */
   #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
     const { disk, isObserver, options } = this.#core
@@ -148,9 +153,10 @@ export class SplitWatch {
   }
 
   /**
-   * Returns how long a member may name another leader before we conclude that it belongs to a
-   * second ensemble. The delay is needed because a member of our own ensemble may keep naming a
-   * former leader until initLimit and syncLimit have passed.
+   * Returns the grace period for a member that names a different leader than ours. If the member
+   * still does so after this period, we conclude that it belongs to a second ensemble. The period
+   * is needed because a member of our own ensemble may keep naming a former leader until initLimit
+   * and syncLimit have passed.
    */
   #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
     const { disk, options, otherVoters } = this.#core

@@ -33,20 +33,20 @@ interface Refusal {
 export class DiskSurvey {
   readonly #members: Members
   /**
-   * The latest disk report of each member. A report is kept even after its sender has stopped. That
-   * matters when the members have conflicting histories. Without the report, the remaining members
-   * would forget the stopped member's data, and elect a leader that lacks it.
+   * The latest disk report of each member. A report is kept even after its sender has stopped,
+   * because the members may have conflicting histories. If the running members forgot what the
+   * stopped member has on its disk, they would elect a leader that lacks that data.
    */
   readonly #reports = new Map<PeerId, DiskReport>()
   /**
-   * The leaders that this member has refused. Without this record, it would keep connecting to
-   * them.
+   * The leaders that this member has refused to follow. It remembers them so that it doesn't keep
+   * connecting to them.
    */
   readonly #refusals = new Map<PeerId, Refusal>()
   /**
-   * The members that certainly still have the disk that was last synchronised, either by this
-   * member or by its leader. Their election connections have stayed open since then. So they
-   * haven't restarted, and their disks can't have been replaced.
+   * The members whose disks are known not to have been replaced since a leader synchronised them.
+   * That leader is either this member or the leader that it followed. Their election connections
+   * have stayed open ever since, which shows that they haven't restarted.
    */
   readonly #sameDisks = new Set<PeerId>()
   readonly #foreignMembers = new Set<PeerId>()
@@ -71,8 +71,8 @@ export class DiskSurvey {
   }
 
   /**
-   * The fields of this member's disk report that aren't read from the disk. They say whether the
-   * member is still starting, and whether it has refused leaders.
+   * The fields of this member's disk report that come from its memory rather than its disk. They
+   * say whether the member is still starting, and whether it has refused to follow any leaders.
    */
   get standing(): Pick<DiskReport, 'differsFrom' | 'isStarting' | 'staysOut'> {
     const refusals = [...this.#refusals]
@@ -86,12 +86,12 @@ export class DiskSurvey {
   }
 
   /**
-   * Checks whether the sender of a vote belongs to another ensemble, and only reaches us because of
-   * a wrong address in a configuration. Returns false for one of our own members that has a disk
-   * from another ensemble, because that case is handled as a conflict of histories.
+   * Checks whether the sender of a vote is a member of another ensemble, which has reached us
+   * because of a wrong address in a configuration. Returns false for one of our own members whose
+   * disk comes from another ensemble. That case is handled as a conflict of histories.
    *
-   * Version 0.1.0 sends no disk report, so its ensemble id alone decides. That version itself
-   * ignores every member with another ensemble id.
+   * A sender that runs zkcluster 0.1.0 includes no disk report, so we judge it by its ensemble id
+   * alone. Version 0.1.0 does the same: it ignores every member with a different ensemble id.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeign(ensembleId, own.ensembleId)) return false
@@ -115,9 +115,9 @@ export class DiskSurvey {
    */
   hear(from: PeerId, report: DiskReport | undefined): void {
     this.#foreignMembers.delete(from)
-    // If the sender reports a new recovery (`zk recover`), this member no longer refuses it as a
-    // leader. The refusal must be deleted here. It normally ends when the sender's last zxid
-    // changes, but a recovery doesn't change that zxid.
+    // If this member has refused to follow the sender, a new recovery (`zk recover`) in the
+    // sender's report lifts that refusal. A refusal normally ends by itself when the sender's last
+    // zxid changes. A recovery doesn't change that zxid, so delete the refusal explicitly.
     const known = this.#reports.get(from)?.recovery?.epoch ?? 0
     if ((report?.recovery?.epoch ?? 0) > known) this.#refusals.delete(from)
     if (report === undefined) this.#reports.delete(from)
@@ -131,9 +131,9 @@ export class DiskSurvey {
   }
 
   /**
-   * Checks whether a vote names a leader that this member has refused, and that hasn't changed
-   * since. An established leader has changed if it has a new epoch. A candidate has changed if it
-   * has a new last zxid.
+   * Checks whether the vote is for a leader that this member has already refused to follow. For an
+   * established leader (`isLeading`), the refusal lasts until the leader has a new epoch. For a
+   * candidate, it lasts until the candidate's last zxid changes.
    */
   hasRefused({ leader, peerEpoch, zxid }: Vote, isLeading: boolean): boolean {
     const refused = this.#refusals.get(Number(leader))?.decision
@@ -142,24 +142,24 @@ export class DiskSurvey {
   }
 
   /**
-   * Checks whether this member must keep refusing the established leader that `vote` names. That is
-   * the case if the leader already had a quorum when this member refused it. If the leader had no
-   * quorum at that time, this member tries it again as soon as it has one.
+   * Checks whether this member must keep refusing the established leader that `vote` names. A
+   * refusal stays in force if the leader already had a quorum when it was refused. A leader that
+   * was refused before it had a quorum gets another try once it has one.
    */
   staysOutOf(vote: Vote): boolean {
     const refused = this.#refusals.get(Number(vote.leader))?.decision
     return this.hasRefused(vote, true) && refused?.isEstablished === true
   }
 
-  /** Records the question that an administrator has to decide. Pass undefined to withdraw it. */
+  /** Records the problem on which an administrator has to decide. Pass undefined to clear it. */
   ask(question: AdminQuestion | undefined): void {
     this.#question = question
   }
 
   /**
-   * Records that an administrator has chosen a history with `zk recover`. This method is also
-   * called if the command was sent to another member, because the decision is passed on to all
-   * members.
+   * Records that an administrator has run `zk recover` to choose whose data the ensemble keeps.
+   * This method runs on every member, because the member that received the command passes the
+   * decision on.
    */
   onRecovery(): void {
     this.#refusals.clear()
@@ -178,10 +178,12 @@ export class DiskSurvey {
   }
 
   /**
-   * Forgets the reports of the members that followed the leader, because their disks have changed
-   * since they reported. `own` is this member's own disk report. Another member's report is kept if
-   * it shows that a recovery (`zk recover`) has made this member's data obsolete. Otherwise, if
-   * this member is the only voter, it would at once elect itself again and use the obsolete data.
+   * Forgets the disk reports of the members that followed the leader, because their disks have
+   * changed since they sent those reports. `own` is this member's disk report.
+   *
+   * A report is kept if it shows that a recovery (`zk recover`) has made this member's data
+   * obsolete. Without that report, a member that is the only voter would at once elect itself again
+   * and use the obsolete data.
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {
@@ -198,7 +200,7 @@ export class DiskSurvey {
   }
 
   /**
-   * Stops assuming that a member still has the disk that was last synchronised. If `id` is
+   * Records that a member's disk may have been replaced since a leader synchronised it. If `id` is
    * undefined, this applies to all members.
    */
   doubtDisk(id: PeerId | undefined): void {

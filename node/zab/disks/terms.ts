@@ -25,9 +25,9 @@ export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
 }
 
 /**
- * Returns the terms of the history that ends at `last`. If `terms` has no term for the epoch of
- * `last`, nothing is known about the earlier history. The result is then a single placeholder term
- * for that epoch.
+ * Cuts off `terms`, the records of a history's epochs, so that the history ends at the zxid `last`.
+ * If there is no term for the epoch of `last`, nothing is known about the earlier history. The
+ * result is then a single placeholder term for that epoch.
  */
 export function endingAt(terms: Terms, last: Zxid): Terms {
   const term = termOf(terms, last)
@@ -53,9 +53,9 @@ export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
 }
 
 /**
- * Returns the terms in `own`, preceded by the older terms in `record`. `record` describes the same
- * history, and comes from the file `lineage` or from a leader. If `record` contradicts `own`, or
- * lacks the first epoch of `own`, the result is `own` unchanged.
+ * Extends the terms in `own` into the past, by adding the older terms from `record`. `record`
+ * should describe the same history, and comes from the file `lineage` or from a leader. If it
+ * contradicts `own`, or lacks the epoch in which `own` begins, `own` is returned unchanged.
  */
 export function withPast(own: Terms, record: Terms): Terms {
   const [first, ...rest] = own
@@ -96,11 +96,11 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
 }
 
 /**
- * Adapts this member's disk report for one recipient. `theirs` is the recipient's own report.
- * zkcluster versions before 0.3.0 report a conflict if two members have different checksums for a
- * term, although the same transaction can have different checksums. So a term that both members
- * have is sent with the recipient's own checksum. A term that the recipient hasn't reported is sent
- * without a checksum.
+ * Adapts this member's disk report for a recipient whose own report is `theirs`. zkcluster versions
+ * before 0.3.0 report a conflict if two members have different checksums for a term. That can be a
+ * false alarm, because the same transaction can have different checksums. So if both members have
+ * the same term, it is sent with the recipient's checksum. A term that the recipient hasn't
+ * reported is sent without a checksum.
  */
 export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
   const terms = own.terms.map(term => {
@@ -113,10 +113,10 @@ export function reportFor(own: DiskReport, theirs: DiskReport | undefined): Disk
 }
 
 /**
- * Checks whether two terms began with the same transaction, by comparing the transaction's time and
- * the checksum of its header. The checksum of the whole transaction is ignored, because Apache may
- * have serialized the transaction differently for two members. A term that an older zkcluster
- * version recorded has no header checksum, so only its time is compared.
+ * Checks whether two terms began with the same transaction. It compares the transactions' times and
+ * the checksums of their headers. It ignores the checksums of the whole transactions, because two
+ * Apache members may have serialized the same transaction differently. If an older zkcluster
+ * version recorded one of the terms, there is no header checksum, so only the times are compared.
  */
 function isSameTerm(a: Term, b: Term | undefined): boolean | undefined {
   if (b === undefined || a.timeMs === 0 || b.timeMs === 0) return undefined

@@ -46,8 +46,9 @@ export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[
     lacksAcknowledged(disk, other) ||
     lacksWriteOfQuorum(disk, other, disks, rules)
   const own = valid.find(([id]) => id === me)
-  // A member with a conflicting history may have refused to join a leader, while a quorum continued
-  // without it. Ignore that member's disk, so that it doesn't block the quorum's next election.
+  // A member with a conflicting history may have refused to join a leader, and a quorum may have
+  // continued without it. Don't require the other members to have that member's changes. Otherwise
+  // its disk would block the quorum's next election.
   const isLeftOut = (each: [PeerId, DiskReport]): boolean =>
     own !== undefined && each !== own && each[1].staysOut && lacks(each, own) && lacks(own, each)
   const claims = valid.filter(each => !isLeftOut(each))
@@ -97,8 +98,8 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'no newer recovery'
   }
   if (disk.znodes === 0) return 'disk has no znodes'
-  // Compare the times of the two recoveries too, because the earlier recovery may have the higher
-  // epoch. A recovery must not undo one that was decided later.
+  // The earlier of two recoveries can have the higher epoch, so compare their times too. A recovery
+  // must not undo one that was decided later.
   if ((disk.recovery?.timeMs ?? 0) > recovery.timeMs) return 'disk has a later decision'
 
   // The administrator ran `zk recover` assuming that the member with this disk was dead. Check
@@ -118,10 +119,11 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
     return 'unrelated ensemble'
   }
 
-  // The next rules compare the time of the recovery with the times of the disk's writes, and these
-  // come from different clocks. If the disk's times are too late, the recovery may not apply, and
-  // an administrator has to decide again. If they are too early, writes made after the decision may
-  // be replaced, but they are first moved to another folder.
+  // The next rules compare the time of the recovery with the times of the disk's writes. These
+  // times come from different clocks, but a wrong clock can't destroy data. If the writes seem
+  // later than they were, the recovery may not apply, and an administrator has to decide again. If
+  // they seem earlier, writes made after the decision may be replaced, but the member first moves
+  // its data to another folder.
   const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
   if (termMs > recovery.timeMs) return 'term began after the decision'
   const noticeMs = wasCutOff ? 0 : NOTICE_MS
@@ -130,8 +132,8 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
 }
 
 /**
- * Checks whether `disk` is known to lack a znode change that counts as acknowledged on the disk
- * `other`.
+ * Checks whether `disk` is known to lack an acknowledged znode change that the disk `other` has.
+ * `acknowledgedOf` decides which changes count as acknowledged.
  */
 export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean {
   const zxid = acknowledgedOf(other, disk)
@@ -140,12 +142,12 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
 }
 
 /**
- * Returns the zxid up to which the changes on `disk` count as acknowledged, or 0 if there are none.
- * A history that contains this transaction has all those changes.
+ * Returns the zxid up to which the changes on `disk` count as acknowledged, or 0 if none do. Any
+ * history that contains the transaction with this zxid also has all those changes.
  *
  * `towards` is the disk that `disk` is being compared with. If `towards` is from another ensemble,
- * every change on `disk` counts, even one that isn't known to be committed. Only a leader of the
- * same ensemble could prove that such a change was never committed.
+ * every change on `disk` counts, even one that isn't known to be committed. We can't safely drop
+ * such a change, because only a leader of its own ensemble could prove that it was never committed.
  */
 export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
@@ -154,15 +156,16 @@ export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
     isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
   if (isOtherEnsemble || lastWrite < committed) return lastWrite
   if (contains(terms, terms, committed) !== false) return committed
-  // `committed` isn't in the disk's history any more, because a snapshot has replaced that history.
-  // Use the last zxid of the newest epoch that ends before `committed` instead.
+  // The transaction `committed` isn't in the disk's history any more, because a snapshot has
+  // replaced that history. Fall back to the end of the last epoch that the disk has before
+  // `committed`.
   return terms.findLast(({ last }) => last < committed)?.last ?? NO_ZXID
 }
 
 /**
  * Checks whether `disk` lacks the other disk's last write, although a quorum has logged that write.
- * It doesn't matter whether a commit has been recorded for the write. The leader of a later epoch
- * always has a write that a quorum has logged, unless an administrator has changed the voters.
+ * The write needn't be recorded as committed. Once a quorum has logged a write, every leader of a
+ * later epoch has it, unless an administrator has changed the voters.
  */
 function lacksWriteOfQuorum(
   disk: DiskReport,

@@ -66,8 +66,8 @@ export class Driver<R extends { on(input: RoleInput): void }> {
   }
 
   /**
-   * Runs `act` and describes its effects, as in `COMMIT 2:1 to 2, deliver 2:1`. Alarms, notes and
-   * metrics are left out.
+   * Runs `act` and describes its effects, as in `COMMIT 2:1 to 2, deliver 2:1`. Timers, log
+   * messages and metrics are left out.
    */
   during(act: () => void): string {
     const effects = this.core.beginStep()

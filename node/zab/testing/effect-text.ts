@@ -56,8 +56,9 @@ function stepText(step: Step): string {
 }
 
 /**
- * Describes an effect in which a member serves its clients or reports its own state. Returns
- * undefined for an effect that isn't worth printing.
+ * Returns the text for an effect that concerns the member's clients or its own state, such as
+ * delivering transactions or changing its role. Returns undefined if the effect isn't worth
+ * printing.
  */
 export function effectText(effect: Effect): string | undefined {
   switch (effect.do) {

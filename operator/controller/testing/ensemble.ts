@@ -137,7 +137,10 @@ export class TestEnsemble implements EnsembleApi {
   slow: ReadonlySet<string> = new Set<string>()
   /** Why members refuse to join the ensemble, by pod name. */
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
-  /** What members report about a second ensemble. */
+  /**
+   * The split-brain message that members give the operator, or undefined if they haven't detected a
+   * second ensemble.
+   */
   heardSplit: string | undefined = undefined
   /** What members report about the old ensemble during a migration. */
   shadow: MemberAnswer['shadow'] = undefined

@@ -58,7 +58,10 @@ export class TestWorld {
   readonly #controller: Controller
   /** How far the operator's clock is ahead of all others. */
   clockErrorMs = 0
-  /** Members at this TLS stage do not start, as if their certificates were invalid. */
+  /**
+   * Members fail to start if they are at this stage of the switch to TLS, as if their certificates
+   * were invalid.
+   */
   lameStage: MemberTls['stage'] | undefined
   /** Pods on unreachable nodes: they are deleted, but never stop. */
   stranded: ReadonlySet<string> = new Set<string>()
@@ -411,8 +414,8 @@ export class TestWorld {
 
   #diskOf(pod: Mutable): Disk {
     const volume = listAt(pod, 'spec', 'volumes').find(each => textAt(each, 'name') === 'data')
-    // Use the PVC only if the pod has no `data` volume of its own. Otherwise a PVC with this name
-    // may have been left by an earlier cluster.
+    // Use the PVC only if the pod has no `data` volume of its own. If the pod has such a volume,
+    // any PVC with a matching name may be a leftover from an earlier cluster.
     const claim =
       volume === undefined
         ? this.kube.find('PersistentVolumeClaim', `data-${pod.metadata.name}`)

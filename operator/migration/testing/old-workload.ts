@@ -8,7 +8,10 @@ import { formatTime } from '../../api/time.ts'
 import type { TestWorld } from '../../controller/testing/world.ts'
 import type { LiveObject } from '../../ports/kube-api.ts'
 
-/** A list of servers in which the old members alone aren't a quorum. */
+/**
+ * A value for ZOO_SERVERS that lists both the old and the new members, so that the old members
+ * alone aren't a quorum.
+ */
 const SAFE_SERVERS: string = [1, 2, 3, 11, 12, 13].map(id => `host:2888:3888::${id}`).join(' ')
 
 /**
