@@ -76,7 +76,7 @@ spec:
             description: The member cannot acknowledge writes. Check its disk and its host.
             runbook_url: "docs/troubleshooting/alerts.md#zkdiskhangs"
         - alert: ZkMemberSlow
-          expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind!="quorumPort",zk_cluster!=""})
+          expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{zk_cluster!="",kind!="quorumPort"})
             > 0
           for: 2m
           labels:
@@ -86,7 +86,7 @@ spec:
             description: Run zk status, which names the member or link and its delay.
             runbook_url: "docs/troubleshooting/alerts.md#zkmemberslow"
         - alert: ZkQuorumPortClosed
-          expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind="quorumPort",zk_cluster!=""})
+          expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{zk_cluster!="",kind="quorumPort"})
             > 0
           for: 5m
           labels:

@@ -271,7 +271,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     severity: 'warning',
     // Aggregate by the slow member, because several members report the same finding, and the slow
     // member itself may not be scraped at all.
-    expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{kind!="quorumPort",%own%}) > 0`,
+    expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{%own%,kind!="quorumPort"}) > 0`,
     for: '2m',
     summary: 'Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}',
     description: 'Run zk status, which names the member or link and its delay.',
@@ -280,7 +280,7 @@ export const MEMBER_ALERTS: readonly Alert[] = [
   {
     name: 'ZkQuorumPortClosed',
     severity: 'warning',
-    expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{kind="quorumPort",%own%}) > 0`,
+    expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{%own%,kind="quorumPort"}) > 0`,
     for: '5m',
     summary: 'Other members cannot connect to the quorum port of member {{ $labels.member }}',
     description: 'Elections take longer. Open that port in the firewall for all other members.',

@@ -68,7 +68,7 @@ rules:
       description: The member cannot acknowledge writes. Check its disk and its host.
       runbook_url: "%runbookUrl%#zkdiskhangs"
   - alert: ZkMemberSlow
-    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind!="quorumPort",%own%})
+    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{%own%,kind!="quorumPort"})
       > 0
     for: 2m
     labels:
@@ -78,7 +78,7 @@ rules:
       description: Run zk status, which names the member or link and its delay.
       runbook_url: "%runbookUrl%#zkmemberslow"
   - alert: ZkQuorumPortClosed
-    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{kind="quorumPort",%own%})
+    expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{%own%,kind="quorumPort"})
       > 0
     for: 5m
     labels:
