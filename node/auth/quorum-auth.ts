@@ -27,7 +27,7 @@ export type AuthStep =
       readonly state: 'done'
       readonly send: Uint8Array
       /**
-       * Received bytes that aren't part of the authentication. They followed the exchange, or the
+       * Received bytes that aren't part of the authentication. They arrived after it ended, or the
        * other side sent them without authenticating.
        */
       readonly rest: Uint8Array

@@ -138,7 +138,7 @@ export class Slabs {
     return length > 0 && other > 0 && unitsFor(length) === unitsFor(other)
   }
 
-  /** Gives back a block that was allocated with the same length. */
+  /** Frees a block. `length` must be the length with which the block was allocated. */
   free(ref: number, length: number): void {
     if (ref === NO_BLOCK) return
     const units = unitsFor(length)

@@ -73,8 +73,8 @@ export class StorageKeys {
   )
   /**
    * A threshold for fast disks, in milliseconds. If the average fsync is faster than this, the
-   * member writes single transactions to disk on its main thread. This reduces CPU usage and
-   * latency. Use 0 to turn this off.
+   * member writes a transaction to disk on its main thread when no other transaction is waiting.
+   * This reduces CPU usage and latency. Use 0 to turn this off.
    */
   fsyncQuickMs: Key<number> = property('fsync.quickms', fraction(0.5, 0, 20))
   /**

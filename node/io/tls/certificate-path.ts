@@ -170,8 +170,8 @@ function usageError(
 }
 
 /**
- * Whether the certificate's extended key usage allows this role. A certificate without that
- * extension allows any role.
+ * Whether the certificate's extended key usage allows its use as a TLS client or server, as `side`
+ * says. A certificate without that extension allows both.
  */
 export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
   // In Node.js, `keyUsage` is the extended key usage.
