@@ -18,6 +18,7 @@ export class Candidates {
   readonly #objections = new Map<PeerId, number>()
   #passedOver: readonly PeerId[] = []
   #dispensable: readonly PeerId[] = []
+  #unheard: readonly PeerId[] = []
   #isPatienceOver = false
 
   constructor(core: Core) {
@@ -25,11 +26,13 @@ export class Candidates {
   }
 
   /**
-   * The members that this member won't vote for, because it has seen for itself that they failed as
-   * leaders. The value is a bit mask, and is sent to the other members as `Stance.passesOver`.
+   * The members that this member won't vote for, and against which it has evidence of its own: it
+   * has seen them fail as leaders, or it can't hear them. The value is a bit mask, and is sent to the
+   * other members as `Stance.passesOver`.
    */
   get ownObjections(): number {
-    const own = this.#passedOver.filter(id => this.#core.failedLeaders.has(id))
+    const { failedLeaders } = this.#core
+    const own = this.#passedOver.filter(id => failedLeaders.has(id) || this.#unheard.includes(id))
     return own.reduce((bits, id) => bits | this.#bitOf(id), 0)
   }
 
@@ -76,6 +79,7 @@ export class Candidates {
       )
       if (isQuorum(other => stands(other) || (other === id && helps))) passedOver.push(id)
     }
+    this.#unheard = passedOver.filter(id => !takesPart(id))
     this.#dispensable = passedOver.filter(id => isQuorum(other => other !== id))
     const text = passedOver.join(' ')
     if (text === this.#passedOver.join(' ')) return false

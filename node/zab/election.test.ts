@@ -409,6 +409,14 @@ test('a member drops a candidate that has no quorum without the voters that pass
   equal(vote().leader, 3n)
 })
 
+test('a member tells the others when it drops a candidate that it cannot hear', () => {
+  const { alarm, hear, vote } = looking(coreOf(REPORTING, membership(4, 0)))
+  hear(2, voteFor(2, 'looking', { stance: { ...NO_STANCE, passesOver: 8 } }))
+  hear(3, voteFor(3))
+  alarm('notify', 3)
+  equal(vote().stance?.passesOver, 8)
+})
+
 test('a member that stands back votes for no history that is shorter than its own', () => {
   const { hear, vote } = afterFailureOf(1)
   hear(2, voteFor(2, 'looking', { zxid: makeZxid(1, 1) }))
