@@ -107,6 +107,9 @@ export function questionOf(
       id => away.includes(id) || (unfit.has(id) && !isStillUnfit(id)),
     )
     if (silent.length === 0) return ask('histories conflict', `no leader is elected: ${what}`)
+    // If this member's own network is bad, the others may be serving, and we have heard only their
+    // delayed votes from an earlier election. Newer messages need some time to arrive.
+    if (isEarly) return undefined
     return ask('data is lost', `no leader is elected: ${what}. Start ${named(silent)} first`)
   }
   if (isEarly) return undefined

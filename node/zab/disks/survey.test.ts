@@ -45,7 +45,7 @@ test('voters that followed this member, and now have no candidate, prove no dupl
 })
 
 /** Members 1 and 3 look for a leader. Member 2 has newer data, and is away or has a leader. */
-function questionBehind(holder: 'away' | 'following') {
+function questionBehind(holder: 'away' | 'following', turns = 10) {
   const options = { ...DEFAULT_ZAB_OPTIONS, me: 3, isEmptyTrusted: true }
   const peer = new Peer(options, emptyState(0), THREE)
   peer.step({ on: 'start' })
@@ -57,7 +57,7 @@ function questionBehind(holder: 'away' | 'following') {
   }
   say(2, '1a:9', 0n, holder === 'away' ? SenderState.looking : SenderState.following)
   if (holder === 'away') peer.step({ on: 'peerDown', peer: 2 })
-  for (let i = 0; i < 10; i++) {
+  for (let i = 0; i < turns; i++) {
     say(1, '1a:2', 2n, SenderState.looking)
     peer.step({ on: 'alarm', name: AlarmName.notify })
   }
@@ -68,6 +68,10 @@ test('voters that know of newer data on a voter that is away ask for its start, 
   const question = questionBehind('away')
   assert.equal(question?.kind, 'data is lost')
   assert.match(question.text, /the newest data is that of member 2, .* Start member 2 first/)
+})
+
+test('they wait a few seconds first, because the votes that they have heard may be outdated', () => {
+  assert.equal(questionBehind('away', 4), undefined)
 })
 
 test('a voter that has fallen silent may hold the newer data of an observer', () => {
