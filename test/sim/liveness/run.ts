@@ -91,6 +91,16 @@ class LivenessRun {
     return timeoutMsOf(this.#plan.timing)
   }
 
+  /** Waits if necessary, because a leader that is far from the others may be handing over. */
+  async #leader(): Promise<Machine> {
+    const ensemble = this.#ensemble
+    const areServing = (): boolean => ensemble.machines.every(({ serving }) => serving)
+    if (!ensemble.machines.some(({ isLeading }) => isLeading)) {
+      await ensemble.until('the hand-over ends', areServing)
+    }
+    return leaderOf(ensemble)
+  }
+
   /** No member except the `excused` ones may change its role, warn or disconnect its client. */
   async #stayCalm(ms: number, excused: readonly Machine[], act?: () => void): Promise<void> {
     const { clients } = this.#ensemble
@@ -126,7 +136,7 @@ class LivenessRun {
   async #restartFollower(): Promise<void> {
     const ensemble = this.#ensemble
     const { clients, workload, world } = ensemble
-    const leader = leaderOf(ensemble)
+    const leader = await this.#leader()
     const follower = world.random.pick(others(ensemble, leader))
     world.trace(`hiccup: ${follower.id} restarts`)
     await this.#stayCalm(boundMs(this.#plan, 'silent leader'), [follower], () => {
@@ -157,7 +167,7 @@ class LivenessRun {
     await this.#ensemble.run(world.random.int(1000))
     if (isBusy) this.#askHealthyMembers(false)
     await this.#ensemble.run(world.random.int(8))
-    const leader = leaderOf(this.#ensemble)
+    const leader = await this.#leader()
     const struck = this.#breakMinority(apache, leader)
     const isSilenced = struck.size === 1 && struck.get(leader)?.every(({ silences }) => silences)
     if (!isBusy && world.random.chance(30)) {
