@@ -9,7 +9,13 @@ import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type DelayFinding, findingText, isCutLink, keyOf } from '../../lib/wire/slow-members.ts'
-import { cpuDelayMs, isClearlySlower, type Reports, writeMsUnder } from '../delays/estimate.ts'
+import {
+  cpuDelayMs,
+  hears,
+  isClearlySlower,
+  type Reports,
+  writeMsUnder,
+} from '../delays/estimate.ts'
 import { Evacuation, isSlowerThanOthers } from '../delays/evacuation.ts'
 import { findingsOf } from '../delays/findings.ts'
 import { Lasting } from '../delays/lasting.ts'
@@ -211,6 +217,9 @@ export class DelayWatch {
     )
     const hasLasted = this.#slowAsLeader.lasting.has(String(member.epoch))
     if (best === undefined || !hasLasted || this.#attempt !== undefined) return
+    // If we don't hear the successor, its report is outdated. Its own links may be just as bad by
+    // now, for example during an outage of the whole network.
+    if (!hears(reports, me, best.id)) return
     const extraWaitMs = Math.min(SUCCESSOR_ROUND_TRIPS * ownMs, SUCCESSOR_WAIT_MOST_MS)
     this.#attempt = { epoch: member.epoch, endsAtMs: nowMs + extraWaitMs + RETRY_MS }
     log.warn('the leadership is handed over: writes would be faster under another member', {
