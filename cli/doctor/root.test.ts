@@ -7,15 +7,25 @@ import { checkRoot } from './root.ts'
 const OPEN = 'world:anyone:cdrwa'
 const ADMIN = 'digest:admin:hash:cdrwa'
 
-/** The findings for a tree of a root and top znodes with these ACLs. */
-async function findingsOf(root: string, tops: Record<string, string> = {}) {
+/** The report for a tree of a root and top znodes with these ACLs. */
+async function reportOf(root: string, tops: Record<string, string> = {}) {
   const zk = {
     withChroot: () => zk,
     getAcl: async (path: string) => ({ acl: parseAcl(tops[path.slice(1)] ?? root) }),
     getChildren: async () => ({ children: Object.keys(tops) }),
   }
-  return (await checkRoot(zk as unknown as ZkClient)).findings
+  return checkRoot(zk as unknown as ZkClient)
 }
+
+async function findingsOf(root: string, tops: Record<string, string> = {}) {
+  return (await reportOf(root, tops)).findings
+}
+
+test("a root for SASL users is reported as unchecked if the application's user is unknown", async () => {
+  const { unchecked } = await reportOf('sasl:kafka:cdrwa,world:anyone:r', { hbase: OPEN })
+  match(unchecked.join(), /^whether HBase's masters may create \/hbase at their next start/)
+  deepEqual((await reportOf('sasl:hbase:c', { hbase: 'sasl:hbase:cdrwa' })).unchecked, [])
+})
 
 test('the remedy for an open root ends the warning, and lets applications create and delete', async () => {
   const [finding] = await findingsOf(OPEN)

@@ -45,7 +45,13 @@ export async function checkRoot(client: ZkClient): Promise<Report> {
     if (application === undefined) continue
     const { processes } = application
     try {
-      if (mayRecreate(acl, (await zk.getAcl(`/${name}`)).acl)) continue
+      const mayCreate = mayRecreate(acl, (await zk.getAcl(`/${name}`)).acl)
+      if (mayCreate === undefined) {
+        unchecked.push(
+          `whether ${processes} may create /${name} at their next start. They must log in as a user that the ACL of / allows to create znodes.`,
+        )
+      }
+      if (mayCreate !== false) continue
       findings.push({
         level: 'warning',
         check: 'root-create',
@@ -67,15 +73,17 @@ function allowsAnyone(acl: Acl, right: number): boolean {
 
 /**
  * Checks whether the root's ACL lets an application create its top-level znode. We don't know which
- * user the application logs in as, so we infer the user from `top`, the ACL of that znode.
+ * user the application logs in as, so we infer the user from `top`, the ACL of that znode. Returns
+ * undefined if we can't tell.
  */
-function mayRecreate(root: Acl, top: Acl): boolean {
+function mayRecreate(root: Acl, top: Acl): boolean | undefined {
   const creators = (acl: Acl): Acl => acl.filter(({ perms }) => (perms & Perms.create) !== 0)
   // If the application's top-level znode is open to all, its ACL doesn't reveal the application's
-  // user. In that case, assume that any entry in the root's ACL may be the application's. Digest
+  // user. In that case, any entry in the root's ACL may be the application's. Digest
   // entries are the exception, because they usually belong to an administrator.
-  if (allowsAnyone(top, Perms.create))
-    return creators(root).some(({ scheme }) => scheme !== 'digest')
+  if (allowsAnyone(top, Perms.create)) {
+    return creators(root).some(({ scheme }) => scheme !== 'digest') ? undefined : false
+  }
   return creators(top).some(user =>
     creators(root).some(
       ({ scheme, id }) =>
