@@ -18,7 +18,10 @@ const INTERVAL_MS = 1000
 type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'timers' | 'log'>
 
 /** Returns the recorded zxid, or 0 if the file is missing or was only partly written. */
-export async function readLastLogged({ disk, dirs }: Options): Promise<Zxid> {
+export async function readLastLogged({
+  disk,
+  dirs,
+}: Pick<Options, 'dirs' | 'disk'>): Promise<Zxid> {
   const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
   return readNote(text ?? '') ?? NO_ZXID
 }

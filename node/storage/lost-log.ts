@@ -16,6 +16,8 @@ import { LOST_LOG_PAGE, StorageError } from './storage-error.ts'
 
 export const RECOVER_MARKER = 'recover'
 
+type Options = Pick<RecoveryOptions, 'createDirs' | 'dirs' | 'disk' | 'log'>
+
 /**
  * Checks whether the transaction log was lost. Returns a description of the loss, or undefined if
  * no transaction is known to be lost. `acknowledged` is the newest acknowledged zxid, according to
@@ -24,7 +26,7 @@ export const RECOVER_MARKER = 'recover'
  * in the former `dataLogDir`.
  */
 export async function findLostLog(
-  options: RecoveryOptions,
+  options: Options,
   acknowledged: Zxid,
 ): Promise<string | undefined> {
   const { disk, dirs, log, createDirs = true } = options
@@ -72,7 +74,7 @@ export async function findLostLog(
  * the member started, it would begin a second log in `dataDir`. That second log would make the next
  * start fail once someone puts `dataLogDir` back.
  */
-async function refuseAbandoned(options: RecoveryOptions, former: string): Promise<void> {
+async function refuseAbandoned(options: Options, former: string): Promise<void> {
   // If the old folder can't be read any more, treat the transaction log in it as lost.
   const logs = await listLogs(options.disk, former).catch(() => [])
   if (logs.length === 0 || (await isLossAccepted(options))) return
@@ -84,7 +86,7 @@ async function refuseAbandoned(options: RecoveryOptions, former: string): Promis
  * Checks whether an administrator has accepted the loss of the log, by creating the file `recover`
  * or `initialize`.
  */
-export async function isLossAccepted({ disk, dirs }: RecoveryOptions): Promise<boolean> {
+export async function isLossAccepted({ disk, dirs }: Options): Promise<boolean> {
   const markers = [`${dataDirOf(dirs)}/${RECOVER_MARKER}`, `${dirs.marker}/${INITIALIZE_MARKER}`]
   for (const marker of markers) if ((await disk.size(marker)) !== undefined) return true
   return false

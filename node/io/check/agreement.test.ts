@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { chmodSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -106,6 +106,25 @@ test('the newest log must be writable, but older logs need not be', SLOW, async 
   await agree(true, /is valid for/)
   chmodSync(newest, 0o444)
   await agree(false, /^Error: The user \S+ may not write .*log\.\w+\. Run `chown/m)
+})
+
+test('a dataLogDir that was removed or changed stops a standalone server', SLOW, async t => {
+  const { folder, start, agree } = setUp(t)
+  const path = join(folder, 'zoo.cfg')
+  const settings = readFileSync(path, 'utf8')
+  const setLogDir = (name?: string): void =>
+    writeFileSync(path, name ? `${settings}\ndataLogDir=${join(folder, name)}` : settings)
+  setLogDir('log')
+  await start(async () => {
+    await using zk = await connect(`127.0.0.1:${client}`)
+    await zk.create('/kept')
+  })
+  setLogDir()
+  await agree(false, /^Error: .*dataLogDir was \S+ at the last start/m)
+  setLogDir('typo')
+  await agree(false, /^Error: .*were acknowledged/m)
+  setLogDir('log')
+  await agree(true, /is valid for/)
 })
 
 test('an unreadable JAAS file is named, with the user and a remedy', SLOW, t => {

@@ -9,7 +9,11 @@ import { shownName } from '../../../lib/base/shown.ts'
 import type { Config } from '../../config/config.ts'
 import { Findings } from '../../config/problems.ts'
 import { dataDirs } from '../../storage/file-names.ts'
+import { readLastLogged } from '../../storage/last-logged.ts'
+import { findLostLog, isLossAccepted } from '../../storage/lost-log.ts'
 import { RECORD_FILES } from '../../storage/side-files.ts'
+import { StorageError } from '../../storage/storage-error.ts'
+import { FileDisk } from '../disk/file-disk.ts'
 import { IP_STACK } from '../net/member-lookup.ts'
 import { memberKerberos, memberSecurity } from '../process/member-security.ts'
 import { userName } from '../process/system-info.ts'
@@ -27,6 +31,7 @@ export async function checkConfig(config: Config): Promise<{ text: string; isVal
     )
   }
   checkDataAccess(config, findings)
+  if (findings.problems.length === 0) await checkLostLog(config, findings, log)
   compareWithApache(config, findings)
   const ports = await describePorts(config, findings, log)
   const isValid = findings.problems.length === 0
@@ -71,6 +76,21 @@ function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Fin
     } catch (error) {
       findings.problem(`The data directory is not accessible: ${(error as Error).message}`)
     }
+  }
+}
+
+/** Checks whether the start would refuse because the transaction log isn't in `dataLogDir`. */
+async function checkLostLog(config: Config, findings: Findings, log: Log): Promise<void> {
+  const dirs = dataDirs(config.dataDir, config.dataLogDir)
+  const options = { disk: new FileDisk(), dirs, log, createDirs: config.storage.createDataDir }
+  try {
+    const loss = await findLostLog(options, await readLastLogged(options))
+    // A member of an ensemble starts anyway, and fetches the missing writes from its leader.
+    if (loss === undefined || config.quorum !== undefined) return
+    if (!(await isLossAccepted(options)))
+      throw new StorageError('lostLog', dirs.logs, undefined, loss)
+  } catch (error) {
+    findings.problem((error as Error).message)
   }
 }
 
