@@ -103,12 +103,20 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
       install -d -o zookeeper /var/lib/zookeeper-log
       echo dataLogDir=/var/lib/zookeeper-log >> zoo.cfg
     fi
+    if [ $(hostname) = zk3 ]; then
+      cp -a /var/lib/zookeeper /srv/disk
+      echo /srv/disk /var/lib/zookeeper none bind,nofail 0 0 >> /etc/fstab
+      mount /var/lib/zookeeper
+    fi
     chown -R zookeeper .
     echo 'JAVA_OPTS="-Djute.maxbuffer=4194304 -XX:TieredStopAtLevel=1"' >> /etc/default/zookeeper
     systemctl enable zookeeper; systemctl start zookeeper
     ${ADD_KAFKA}`)
   const kafkas = await machines.onAll(KAFKA_PID)
-  await machines.onAll(`${INSTALL}${commandBlocks(SWAP, '1. Prepare')[0]}`)
+  const [prepare, loosen] = commandBlocks(SWAP, '1. Prepare')
+  await machines.onAll(`${INSTALL}${prepare}`)
+  // The other two machines keep `Requires`, as if a tool had written Kafka's unit again.
+  await machines.on('zk1', loosen)
   const status = await machines.on('zk1', 'zk status --wait 120')
   assert.deepEqual(versionsIn(status), [APACHE, APACHE, APACHE])
 
@@ -127,6 +135,9 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     assert.deepEqual(versionsIn(await machines.inTurn(swap, ['zk2', 'zk3'])), [OURS, OURS, OURS])
     assert.deepEqual(versionsIn(await machines.inTurn(rollBack)), [APACHE, APACHE, APACHE])
     await machines.inTurn(swap)
+    const crash = `pid=$(${MAIN_PID}); kill -9 $pid
+      until [ $(${MAIN_PID}) != $pid ] && systemctl is-active zkcluster; do sleep 1; done`
+    await machines.inTurn(`${crash}; zk status --wait 60`, ['zk1'])
     assert.deepEqual(await machines.onAll(KAFKA_PID), kafkas)
 
     await machines.reboot('zk3')
@@ -139,7 +150,11 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     await machines.on('zk1', `sed -i 's|/conf_example/|/conf/|' /etc/zookeeper/conf/zoo.cfg`)
     await machines.on('zk3', `sed -i 's|/conf/|/conf_example/|' /etc/zookeeper/conf/zoo.cfg`)
     const [move, purge] = commandBlocks(SWAP, 'Remove Apache')
+    // A purge that comes too early does nothing, and the check after it fails.
+    await assert.rejects(machines.on('zk3', purge))
+    await machines.on('zk3', 'test -d /srv/disk/version-2')
     await machines.inTurn(move)
+    await machines.on('zk3', 'mountpoint /var/lib/zkcluster')
     await machines.onAll(`${purge}! id zookeeper`)
     // An empty member would get the znodes from the others, but not Apache's first log.
     for (const host of HOSTS) {
