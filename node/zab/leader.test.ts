@@ -77,6 +77,17 @@ test('only the first promise of a voter with data counts, and a newer history en
     equal(new TestLeader().offer(2, 4).promise(id, epoch, last), expected, name)
 })
 
+test('a leader yields to a failed voter that is ahead, if the others promise nothing in time', () => {
+  const leader = new TestLeader().offer(2, 3)
+  leader.core.failedLeaders.add(2)
+  equal(leader.promise(2, 1, makeZxid(1, 3)), 'close 2')
+  const leaves = Array.from({ length: 8 }, () =>
+    /leave/.test(leader.on({ on: 'alarm', name: 'tick' })),
+  )
+  equal(leaves.indexOf(true), 7, 'after leader.timeoutMs')
+  equal(leader.core.failedLeaders.has(2), false)
+})
+
 test('learners hear of an epoch, and get history, only after the leader has written the epoch', () => {
   const leader = new TestLeader()
   deepEqual(

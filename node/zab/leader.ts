@@ -51,6 +51,8 @@ export class Leader {
   /** The ensemble id that this leader gives to its learners. */
   #ensembleId = NO_ID
   #handOver: HandOver | undefined = undefined
+  /** A voter that was turned away because its history is newer than this leader's. */
+  #aheadVoter: PeerId | undefined = undefined
 
   constructor(core: Core) {
     this.#core = core
@@ -355,8 +357,9 @@ export class Leader {
         // Step down so that the voter with the newer history can lead. Don't step down if that
         // voter has recently tried to lead and failed.
         const { failedLeaders, members } = this.#core
-        const isBetter = members.isVoter(handle.id) && !failedLeaders.has(handle.id)
-        if (isBetter) this.#core.leave(`${handle.id} is ahead`)
+        if (!members.isVoter(handle.id)) return
+        if (failedLeaders.has(handle.id)) this.#aheadVoter = handle.id
+        else this.#core.leave(`${handle.id} is ahead`)
         return
       }
       if (received.zxid !== -1n) this.#promises.add(handle.id)
@@ -515,11 +518,26 @@ export class Leader {
     }
     this.#broadcast.onTick()
     this.#leadership.onTick()
+    this.#yieldToAheadVoter()
     if (this.isEstablished) {
       this.#core.rememberCommitted()
       this.#heartbeat.checkBroadcast()
     } else this.#heartbeat.checkSetUp(this.#leadership.halfTicksWithoutProgress)
     if (!this.#core.isLeaving) this.#ping()
+  }
+
+  /**
+   * Steps down for a voter with a newer history, if the remaining voters haven't promised the epoch
+   * in time. They may be connected but have a hung disk, and then only that voter can complete a
+   * quorum. So it must be allowed to lead, although it has failed before.
+   */
+  #yieldToAheadVoter(): void {
+    const { failedLeaders, isLeaving, options } = this.#core
+    if (this.#aheadVoter === undefined || this.#phase !== 'promises' || isLeaving) return
+    const waitedMs = (this.#leadership.halfTicksWithoutProgress * options.tickTimeMs) / 2
+    if (waitedMs < failedLeaders.patienceMs) return
+    failedLeaders.forgive()
+    this.#core.leave(`${this.#aheadVoter} is ahead, and the others are no quorum without it`)
   }
 
   #ping(): void {
