@@ -98,7 +98,12 @@ export class Core {
     this.survey = new DiskSurvey(this.members)
     this.otherVoters = new OtherVoters(this.members)
     const { connectRetryMs, epochWaitMs, initLimitTicks, me, tickTimeMs } = options
-    this.quorumWait = new QuorumWait(tickTimeMs, initLimitTicks, epochWaitMs)
+    this.quorumWait = new QuorumWait(
+      tickTimeMs,
+      initLimitTicks,
+      epochWaitMs,
+      options.leaderTimeoutMs,
+    )
     this.failedLeaders = new FailedLeaders(options, this.members)
     this.masters = new MasterChoice(me, connectRetryMs.length)
     this.#readTree = readTree ?? (() => factsOf(this.history))

@@ -218,6 +218,13 @@ test('leader.maxTimeToWaitForEpoch sets the wait', () => {
   assert.equal(peer.describe().role, 'looking')
 })
 
+test('a short leader.timeoutMs shortens the wait, because the voters give up sooner too', () => {
+  const peer = elected([3], { tickTimeMs: 2000, leaderTimeoutMs: 1000 })
+  peer.step({ on: 'vote', from: 5, notification: looking(5) })
+  tick(peer, 1)
+  assert.equal(peer.describe().role, 'looking')
+})
+
 test('the wait doubles up to initLimit, and is reset by an established ensemble', () => {
   const quorumWait = new QuorumWait(1000, 3, undefined)
   assert.deepEqual([quorumWait.isOver(1), quorumWait.isOver(2)], [false, true])

@@ -13,10 +13,17 @@ export class QuorumWait {
   readonly #mostHalfTicks: number
   #halfTicks: number
 
-  constructor(tickTimeMs: number, initLimitTicks: number, fixedMs: number | undefined) {
+  /** The first wait is one tick, or half a tick if `leaderTimeoutMs` is no longer than that. */
+  constructor(
+    tickTimeMs: number,
+    initLimitTicks: number,
+    fixedMs: number | undefined,
+    leaderTimeoutMs: number = 0,
+  ) {
+    const timeout = Math.ceil((leaderTimeoutMs * 2) / tickTimeMs) || FIRST_HALF_TICKS
     const limit = initLimitTicks * 2
     const fixed = fixedMs === undefined ? undefined : Math.ceil((fixedMs * 2) / tickTimeMs)
-    this.#firstHalfTicks = fixed ?? Math.min(FIRST_HALF_TICKS, limit)
+    this.#firstHalfTicks = fixed ?? Math.min(FIRST_HALF_TICKS, timeout, limit)
     this.#mostHalfTicks = fixed ?? limit
     this.#halfTicks = this.#firstHalfTicks
   }
