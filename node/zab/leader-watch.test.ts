@@ -53,6 +53,14 @@ test('a follower gives up a silent leader at the timeout, but only with a quorum
   deepEqual([after(TRUSTS), after(undefined), after(DOUBTS, 5)], [undefined, undefined, undefined])
 })
 
+test('a follower that doubts the leader leaves together with a voter that has given it up', () => {
+  const after = (leavesAtMs: number) => {
+    const { leavesAfterMs, watch } = watching()
+    return leavesAfterMs(ms => watch.onNotification(3, ms < leavesAtMs ? DOUBTS : LOOKS))
+  }
+  deepEqual([after(2500), after(1000)], [2500, 4000])
+})
+
 test("the leader's own timeout counts, because it pings for that one", () => {
   const { leavesAfterMs, watch } = watching({ options: { leaderTimeoutMs: 1000 } })
   equal(

@@ -160,8 +160,21 @@ export class LeaderWatch {
     const isElsewhere = state === SenderState.looking || Number(leader) !== this.#leader
     const kind = isElsewhere ? 'elsewhere' : stance?.doubts === true ? 'doubts' : 'trusts'
     if (from === this.#leader && !isElsewhere && this.#quietChecks >= QUIET_CHECKS) this.#onBack()
+    const hasLeft = isElsewhere && from !== this.#leader && this.#opinionOf(from) === 'doubts'
     this.#opinions.set(from, { kind, atCheck: this.#silentChecks })
-    return !this.#hasLife && this.#isGivenUp
+    return !this.#hasLife && (this.#isGivenUp || (hasLeft && this.#mustLeaveToo))
+  }
+
+  /**
+   * Whether to follow a voter that has just given up the leader. That voter has waited for the
+   * whole timeout, and may have counted on this member's doubt for its quorum. If this member now
+   * stayed because one packet got through, the ensemble would lose another timeout.
+   */
+  get #mustLeaveToo(): boolean {
+    if (!this.doubts || !this.#isServed || this.#core.isObserver) return false
+    return this.#isQuorum(
+      id => id !== this.#leader && (this.#opinionOf(id) ?? 'trusts') !== 'trusts',
+    )
   }
 
   /**
