@@ -120,7 +120,7 @@ function checkFiles(folder: string, findings: Findings): void {
       if (code === 'ENOENT') continue
       if (code !== 'EACCES') throw error
       findings.problem(
-        `The user ${userName()} may not ${isWritten ? 'write' : 'read'} ${path}. Run \`chown -R ${userName()}: ${folder}\` as root, and check the file's permissions.`,
+        `The user ${userName()} may not ${isWritten ? 'write' : 'read'} ${path}. Run \`chown -RH ${userName()}: ${folder}\` as root, and check the file's permissions.`,
       )
       return
     }
