@@ -75,7 +75,9 @@ export class Leadership {
    */
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
-    if (!isLooking && (Number(leader) === this.#core.me || this.#leader.isEstablished())) return
+    if (!isLooking && this.#leader.isEstablished()) return
+    // This voter is connecting. Between distant sites, that can take longer than a tick.
+    if (!isLooking && Number(leader) === this.#core.me) return void this.#searching.delete(id)
     // If this leader was appointed in a hand-over rather than elected, ignore the vote during the
     // first half tick. Apache members start an election after a hand-over. They learn about the new
     // leader from the answers to their votes, so the sender will probably join. If it doesn't, it

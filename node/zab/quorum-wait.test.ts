@@ -74,6 +74,14 @@ test('an elected leader without a quorum waits as long as no other voter looks f
   assert.equal(peer.describe().role, 'looking', 'the tick is over')
 })
 
+test('an elected leader waits for a voter whose late vote is followed by word that it connects', () => {
+  const peer = elected([3])
+  peer.step({ on: 'vote', from: 2, notification: looking(4) })
+  peer.step({ on: 'vote', from: 2, notification: { ...looking(4), state: SenderState.following } })
+  tick(peer, 4)
+  assert.equal(peer.describe().role, 'leading')
+})
+
 test('an elected leader with a quorum stays, even if one of its followers connected late', () => {
   const peer = elected([2, 3])
   peer.step({ on: 'vote', from: 5, notification: looking(5) })
