@@ -46,6 +46,15 @@ const SUCCESSOR_WAIT_MOST_MS = 10_000
  */
 const PAUSES_IN_WRITE = 4
 
+/**
+ * A container at its CPU limit runs only at the start of each period of this length. A timer that
+ * repeats every second would always hit that moment and never be late, so we would blame the
+ * network for the pauses. The interval therefore varies by `OFFSET_STEP_MS`, which makes the timer
+ * hit all parts of the period within a few pings.
+ */
+const CPU_PERIOD_MS = 100
+const OFFSET_STEP_MS = 38
+
 interface DelayWatchOptions {
   readonly me: PeerId
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
@@ -86,6 +95,7 @@ export class DelayWatch {
   readonly #slowAsLeader = new Lasting<true>()
   readonly #evacuation = new Evacuation()
   #dueMs = Number.POSITIVE_INFINITY
+  #offsetMs = 0
   #alarm: Alarm | undefined = undefined
   /** The last automatic hand-over that this member has begun. */
   #attempt: { readonly epoch: number; readonly endsAtMs: number } | undefined = undefined
@@ -98,9 +108,11 @@ export class DelayWatch {
 
   start(): void {
     const { clock, timers } = this.#options
-    const dueMs = clock.monotonicMs() + PING_EVERY_MS
+    this.#offsetMs = (this.#offsetMs + OFFSET_STEP_MS) % CPU_PERIOD_MS
+    const afterMs = PING_EVERY_MS - CPU_PERIOD_MS / 2 + this.#offsetMs
+    const dueMs = clock.monotonicMs() + afterMs
     this.#dueMs = dueMs
-    this.#alarm = timers.after(PING_EVERY_MS, () => {
+    this.#alarm = timers.after(afterMs, () => {
       this.start()
       const nowMs = clock.monotonicMs()
       this.#check(Math.max(0, nowMs - dueMs), nowMs)

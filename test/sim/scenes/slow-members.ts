@@ -121,6 +121,12 @@ const closedPort: Slowdown = ({ net, world }, { id }) => {
   net.add({ to: id, port: 'quorum', effect: world.random.pick(['drop', 'reject'] as const) })
 }
 
+/** Like a container with a CPU limit of 0.12 cores. Each machine's period begins at its own time. */
+const throttled: Slowdown = (ensemble, machine) => {
+  const { world } = ensemble
+  world.after(world.random.int(100), () => pausing(12, 88)(ensemble, machine))
+}
+
 const frozen: Slowdown = (_, { process }) => void process?.freeze()
 
 function pausesOnce({ world }: Ensemble, { process }: Machine): void {
@@ -230,6 +236,7 @@ export const SLOW_MEMBERS: readonly Scene[] = [
   scene('a cut link between followers', cutLink('follower'), setting()),
   scene('a cut link between the leader and a follower', cutLink('leader'), setting()),
   scene('a follower that is frozen', leaderStays(ofFollower(frozen)), setting()),
+  scene('all members are at their CPU limit', leaderStays(ofAll(throttled)), setting()),
   scene(
     'all members are short of CPU',
     leaderStays(ofAll(pausing(50, 450)), () => undefined),
