@@ -114,6 +114,18 @@ test('a second process is told that its id is in use only after the first has an
   equal(leader.introduce(10, 1, second), `${packetName(PacketType.idInUse)} to 10, close 10`)
 })
 
+test('a late answer of a process that has restarted since does not accuse its successor', () => {
+  const leader = new TestLeader().establish(2)
+  const restarted = infoOf(2, { processId: 7n })
+  leader.on({ on: 'alarm', name: 'ping' })
+  equal(leader.introduce(8, 1, restarted), 'close 8')
+  leader.from(2, 'ping')
+  equal(leader.introduce(9, 1, restarted), 'close 9')
+  leader.on({ on: 'alarm', name: 'ping' })
+  leader.from(2, 'ping')
+  equal(leader.introduce(10, 1, restarted), `${packetName(PacketType.idInUse)} to 10, close 10`)
+})
+
 test('a leader refuses an introduction that cannot be right, and keeps its role', () => {
   for (const [name, accepted, info, expected] of [
     ['its own id', 1, infoOf(1), 'close 9'],

@@ -115,7 +115,11 @@ export class LearnerHandle {
    * whenever this learner is heard from, and `resets` stores its value at that moment. If the
    * counter has risen since, this learner is still alive.
    */
-  #rival: { readonly processId: bigint; readonly resets: number } | undefined = undefined
+  #rival:
+    | { readonly processId: bigint; readonly resets: number; readonly pingsSent: number }
+    | undefined = undefined
+  /** The number of pings since UPTODATE. It stays 0 on an observer master, which counts none. */
+  #pingsSent = 0
   /** The round number of each unanswered ping, oldest first. */
   readonly #pings: number[] = []
   /**
@@ -244,8 +248,14 @@ export class LearnerHandle {
   isAliveBeside(rival: LearnerHandle): boolean {
     const { processId } = rival.#introduction
     const { resets } = this.silence
-    if (this.#rival?.processId !== processId) this.#rival = { processId, resets }
-    return resets > this.#rival.resets
+    if (this.#rival?.processId !== processId) {
+      this.#rival = { processId, resets, pingsSent: this.#pingsSent }
+    }
+    if (this.#pingsSent === 0) return resets > this.#rival.resets
+    // The last packets of a process can arrive after its restart, so only the answer to a later
+    // ping proves that it is alive.
+    const answered = this.#pingsSent - this.#pings.length - this.#furtherPings
+    return answered > this.#rival.pingsSent
   }
 
   isAtLeast(phase: HandlePhase): boolean {
@@ -284,6 +294,7 @@ export class LearnerHandle {
 
   pingSent(round: number): void {
     if (this.phase !== 'upToDate') return
+    this.#pingsSent++
     // An answer is matched to its ping by its position in `#pings`. When `#pings` is full, further
     // pings are only counted in `#furtherPings`. Don't add to `#pings` again until all counted
     // pings have been answered. Otherwise the answer to a counted ping could be matched to a later
