@@ -417,6 +417,18 @@ test('a member tells the others when it drops a candidate that it cannot hear', 
   equal(vote().stance?.passesOver, 8)
 })
 
+test('members stand again soon if a quorum of them votes for nobody', () => {
+  const voteAfter = (other: Notification) => {
+    const { alarm, hear, vote } = afterFailureOf(1)
+    hear(2, other)
+    hear(3, voteFor(3, 'looking', { zxid: makeZxid(1, 1) }))
+    alarm('notify', 3)
+    return vote().leader
+  }
+  equal(voteAfter(voteFor(2, 'looking', { leader: NO_VOTE })), 1n)
+  equal(voteAfter(voteFor(2, 'looking', { zxid: makeZxid(1, 1) })), NO_VOTE)
+})
+
 test('a member that stands back votes for no history that is shorter than its own', () => {
   const { hear, vote } = afterFailureOf(1)
   hear(2, voteFor(2, 'looking', { zxid: makeZxid(1, 1) }))

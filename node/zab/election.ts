@@ -79,6 +79,8 @@ export class Election {
   readonly #established = new Map<PeerId, Ballot>()
   /** The state that each member last reported in this election. */
   readonly #heard = new Map<PeerId, SenderState>()
+  /** The voters whose last notification says that they look for a leader, but vote for nobody. */
+  readonly #abstaining = new Set<PeerId>()
   readonly #disks: DiskRules
   #turns = 0
   #proposal: Vote
@@ -150,7 +152,18 @@ export class Election {
       voting.standAgain()
       return true
     }
-    return !this.#isWaiting && this.#candidates.readmitAfter(this.#elapsedMs)
+    if (this.#isWaiting) return false
+    return this.#candidates.readmitAfter(this.#isDeadlocked ? Infinity : this.#elapsedMs)
+  }
+
+  /**
+   * Whether a quorum, including this member, votes for nobody although the votes have had time to
+   * arrive. Then all acceptable candidates are standing back, and waiting longer wouldn't help.
+   */
+  get #isDeadlocked(): boolean {
+    const { me, members } = this.#core
+    if (this.#turns < HEARD_TURN || this.#proposal.leader !== NO_VOTE) return false
+    return isQuorumOfAll(members.rules, id => id === me || this.#abstaining.has(id))
   }
 
   /**
@@ -285,6 +298,8 @@ export class Election {
     const { members } = this.#core
     if (notification.stance?.asks === true) this.#sendVote([from])
     if (!members.isVoter(from) || notification.state === SenderState.observing) return
+    if (notification.leader === NO_VOTE) this.#abstaining.add(from)
+    else this.#abstaining.delete(from)
     if (!members.isVoter(Number(notification.leader))) {
       // The leader in this vote isn't a voter that we know. But if the sender is looking for a
       // leader, we still learn that it no longer follows one.
