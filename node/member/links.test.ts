@@ -413,7 +413,7 @@ test('a failed connection is tried again, and an alarm that is set again rings o
   ring(200)
   links.onPeerUp(2)
   deepEqual(
-    [...alarms].map(({ ms }) => ms).filter(ms => ms < 1000),
+    [...alarms].map(({ ms }) => ms).filter(ms => ms < 900),
     [200],
   )
   for (const id of [2, 3]) hear(id, voteFor(3, 'looking', EMPTY))

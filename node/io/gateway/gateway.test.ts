@@ -240,8 +240,8 @@ test('answers that HTTP clients do not read count towards the limit for all clie
     }
     const cut = /connection closed.* for unread replies/g
     const cuts = (): number => [...limited.log.matchAll(cut)].length
-    // Four answers exceed the limit by two. The member may also stop the reads just below the limit,
-    // and then disconnects every client that has read nothing for five seconds, which can be three.
+    // Only two answers fit. If the member stops the reads just below the limit, it disconnects the
+    // clients that have read nothing for five seconds instead, and those can be three.
     await poll('the member disconnects at least two', async () => cuts() >= 2 || undefined, 30_000)
     assert.equal((await ask(limited.adminPort, 'GET', '/api/znodes/long')).text.length, 1_000_000)
   } finally {
