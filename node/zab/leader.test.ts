@@ -81,6 +81,7 @@ test('a leader yields to a failed voter that is ahead, if the others promise not
   const leader = new TestLeader().offer(2, 3)
   leader.core.failedLeaders.add(2)
   equal(leader.promise(2, 1, makeZxid(1, 3)), 'close 2')
+  equal(leader.introduce(9, 2, infoOf(2)), 'close 9', 'its return starts no new epoch')
   const leaves = Array.from({ length: 8 }, () =>
     /leave/.test(leader.on({ on: 'alarm', name: 'tick' })),
   )

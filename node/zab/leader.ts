@@ -275,6 +275,12 @@ export class Leader {
       this.#close(handle, 'has our own id')
       return
     }
+    // Don't let this voter start another epoch. It would be turned away in that epoch too, and the
+    // wait in `#yieldToAheadVoter` would begin again each time.
+    if (handle.id === this.#aheadVoter && this.#phase === 'promises') {
+      this.#close(handle, 'has history that this member lacks')
+      return
+    }
     const former = this.#handles.get(handle.id)
     if (former !== undefined && handle.mayBeDuplicateOf(former)) {
       if (former.isAliveBeside(handle)) this.#core.send([handle.link], packet(PacketType.idInUse))
