@@ -79,7 +79,7 @@ export class Election {
   readonly #established = new Map<PeerId, Ballot>()
   /** The state that each member last reported in this election. */
   readonly #heard = new Map<PeerId, SenderState>()
-  /** The voters whose last notification says that they look for a leader, but vote for nobody. */
+  /** The voters whose last notification names no candidate. */
   readonly #abstaining = new Set<PeerId>()
   readonly #disks: DiskRules
   #turns = 0
@@ -157,8 +157,8 @@ export class Election {
   }
 
   /**
-   * Whether a quorum, including this member, votes for nobody although the votes have had time to
-   * arrive. Then all acceptable candidates are standing back, and waiting longer wouldn't help.
+   * Whether a quorum, including this member, names no candidate although the votes have had time
+   * to arrive. Then all acceptable candidates are standing back, and waiting longer wouldn't help.
    */
   get #isDeadlocked(): boolean {
     const { me, members } = this.#core

@@ -240,9 +240,9 @@ export class LearnerHandle {
   }
 
   /**
-   * Checks whether this learner has sent anything since `rival`, another process with the same id,
-   * first connected. If this learner has been silent, `rival` may simply be its restarted process.
-   * The leader refuses `rival` for now, whatever the result. If this learner stays silent, a later
+   * Checks whether this learner has proved to be alive since `rival`, another process with the same
+   * id, first connected. Without that proof, `rival` may simply be its restarted process. The
+   * leader closes this connection of `rival` in either case. If this learner stays silent, a later
    * connection from `rival` replaces this learner's link.
    */
   isAliveBeside(rival: LearnerHandle): boolean {
