@@ -216,7 +216,7 @@ export class Election {
    * elected it in the same round, or both are known to belong to the same ensemble.
    */
   #joinInNeed(): boolean {
-    const { disk, survey, voting } = this.#core
+    const { disk, failedLeaders, survey, voting } = this.#core
     const { currentEpoch, ensembleId, isBlank } = disk
     const { elected } = voting
     if (isBlank) return false
@@ -226,6 +226,10 @@ export class Election {
       if (!isLeader || !(isElected || isSameEnsemble(ballot.ensembleId, ensembleId))) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
       if (!this.#disks.isFit(ballot) || this.#candidates.isDispensable(id)) continue
+      // This member has just given that leader up. The voters that left with it may be slow to
+      // reach, and going back would split the quorum that was about to elect another leader.
+      const isGivenUp = ballot.stance?.isServed === true && failedLeaders.has(id)
+      if (isGivenUp && this.#elapsedMs < failedLeaders.patienceMs) continue
       if (!this.#isFollowed(ballot, each => this.#isLooking(each))) continue
       voting.join(ballot.round)
       this.#decide(ballot, false)

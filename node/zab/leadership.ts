@@ -33,6 +33,11 @@ export class Leadership {
    * connected since.
    */
   readonly #searching = new Set<PeerId>()
+  /**
+   * When each voter last said that it is connecting to this leader, as a value of `#halfTicks`.
+   * Between distant sites, connecting can take longer than a tick.
+   */
+  readonly #connectingAt = new Map<PeerId, number>()
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
   /**
@@ -76,8 +81,12 @@ export class Leadership {
   onNotification(id: PeerId, { leader, state }: Notification): void {
     const isLooking = state === SenderState.looking
     if (!isLooking && this.#leader.isEstablished()) return
-    // This voter is connecting. Between distant sites, that can take longer than a tick.
-    if (!isLooking && Number(leader) === this.#core.me) return void this.#searching.delete(id)
+    if (!isLooking && Number(leader) === this.#core.me) {
+      this.#connectingAt.set(id, this.#halfTicks)
+      this.#searching.delete(id)
+      return
+    }
+    this.#connectingAt.delete(id)
     // If this leader was appointed in a hand-over rather than elected, ignore the vote during the
     // first half tick. Apache members start an election after a hand-over. They learn about the new
     // leader from the answers to their votes, so the sender will probably join. If it doesn't, it
@@ -191,7 +200,14 @@ export class Leadership {
     const { me, members, quorumWait } = this.#core
     if (this.#leader.isEstablished() || this.#searching.size === 0) return
     if (!quorumWait.isOver(this.#halfTicks)) return
-    if (isQuorumOfAll(members.rules, id => id === me || this.#handles.has(id))) return
+    // Absent voters are asked every half tick, so an older answer means that the voter has failed.
+    const isConnecting = (id: PeerId): boolean =>
+      this.#halfTicks - (this.#connectingAt.get(id) ?? -Infinity) <= 2
+    if (
+      isQuorumOfAll(members.rules, id => id === me || this.#handles.has(id) || isConnecting(id))
+    ) {
+      return
+    }
     quorumWait.backOff()
     this.#core.emit({ do: 'count', what: 'voterLost', running: 0 })
     this.#core.leaveFailed(me, 'voters are missing, and others look for a leader')

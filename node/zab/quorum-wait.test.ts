@@ -137,9 +137,17 @@ test('without an identity it stands back for a while, because the other leader m
 test('an elected leader without a quorum steps down if a voter has another leader', () => {
   const peer = elected([3])
   tick(peer, 2)
-  peer.step({ on: 'vote', from: 2, notification: { ...looking(4), state: SenderState.following } })
-  assert.equal(peer.describe().role, 'leading')
   peer.step({ on: 'vote', from: 5, notification: { ...looking(5), state: SenderState.leading } })
+  assert.equal(peer.describe().role, 'looking')
+})
+
+test('it waits for a distant voter for as long as that voter says that it is connecting', () => {
+  const peer = elected([3])
+  tick(peer, 2)
+  peer.step({ on: 'vote', from: 2, notification: { ...looking(4), state: SenderState.following } })
+  peer.step({ on: 'vote', from: 5, notification: { ...looking(5), state: SenderState.leading } })
+  assert.equal(peer.describe().role, 'leading')
+  tick(peer, 3)
   assert.equal(peer.describe().role, 'looking')
 })
 
