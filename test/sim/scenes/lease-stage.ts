@@ -11,14 +11,18 @@ import { others, scene, serve } from './stage.ts'
 export const DIRECT: readonly string[] = ['observerMasterPort=0']
 export const MASTERS: readonly string[] = ['observerMasterPort=2889']
 export const LONG_SYNC_LIMIT = 'syncLimit=30'
-export const TICK_MS = 200
+/**
+ * A silent leader is replaced after two ticks, but never within less than a second. With a shorter
+ * tick than this, a lease would be over before a new leader exists, unlike in production.
+ */
+export const TICK_MS = 500
 export const SYNC_LIMIT_MS: number = 5 * TICK_MS
 /**
  * From the shortest timeout to half of the longest. Their number divides no size of an ensemble.
  */
-const TIMEOUTS_MS = [400, 400, 500, 600, 900, 1200, 2000]
+const TIMEOUTS_MS = [2, 2, 2.5, 3, 4.5, 6, 10].map(ticks => ticks * TICK_MS)
 /** Every session that can expire has done so by then. */
-export const LONG_MS = 4500
+export const LONG_MS: number = 22.5 * TICK_MS
 
 export function size(voters: number, observers: number, areAtHome: boolean): Scene['size'] {
   const clients = 3 * (voters + observers)
@@ -77,5 +81,6 @@ export const withLocks: typeof scene = (name, play, rest) => {
     await takeLocks(ensemble)
     await play(ensemble)
   }
-  return scene(name, locked, rest)
+  const settings = [`tickTime=${TICK_MS}`, ...(rest?.settings ?? [])]
+  return scene(name, locked, { ...rest, settings })
 }

@@ -124,7 +124,7 @@ async function requestsStall(ensemble: Ensemble): Promise<void> {
       client.socket?.stallRequests(client.timeoutMs + world.random.between(-TICK_MS, TICK_MS))
       client.canConnect = false
     }
-    await ensemble.run(world.random.between(130, 700))
+    await ensemble.run(world.random.between(0.65 * TICK_MS, 3.5 * TICK_MS))
     writer.ask({ kind: 'set', path, value: `stalled-${round}` })
     await ensemble.run(LONG_MS / 2)
   }
@@ -345,7 +345,9 @@ export const LEASES: readonly Scene[] = [
     size: size(3, 1, true),
     seeds: 2,
   }),
-  withLocks('a late request meets a cut', lateRequest),
+  withLocks('a late request meets a cut', lateRequest, {
+    size: { ...members(3, 0), timeoutsMs: [10 * TICK_MS] },
+  }),
   withLocks('clients do not notice silence', silenceIsMissed, { size: size(3, 1, true), seeds: 2 }),
   withLocks('clients move away from a cut', clientsMove, { size: size(3, 1, false), seeds: 2 }),
   withLocks('clients stay through a short cut', shortCut, {
@@ -353,7 +355,7 @@ export const LEASES: readonly Scene[] = [
     settings: ['forceSnapshotSync=false'],
   }),
   withLocks('a deposed leader meets a newer session', unknownSession, {
-    size: { voters: 3, observers: 0, clients: 9 },
+    size: { voters: 3, observers: 0, clients: 9, timeoutsMs: [10 * TICK_MS] },
     settings: ['syncLimit=10'],
   }),
   withLocks('clients stay while a leader that hangs is replaced', leaderHangs, {
@@ -361,7 +363,7 @@ export const LEASES: readonly Scene[] = [
     settings: ['tickTime=2000', 'forceSnapshotSync=false'],
   }),
   withLocks('clients ping late', latePings, {
-    size: { ...members(3, 1), clients: 5, timeoutsMs: [4000] },
+    size: { ...members(3, 1), clients: 5, timeoutsMs: [20 * TICK_MS] },
   }),
   withLocks('members are cut off, and syncLimit is long', cutOffWithClients, {
     size: size(3, 2, true),
@@ -379,8 +381,8 @@ export const LEASES: readonly Scene[] = [
     seeds: 2,
   }),
   withLocks('clients stay through a pause that outlasts the lease', pauseBeyondLease, {
-    size: { ...members(3, 1), timeoutsMs: [4000] },
-    settings: [LONG_SYNC_LIMIT, 'leader.timeoutMs=6000'],
+    size: { ...members(3, 1), timeoutsMs: [20 * TICK_MS] },
+    settings: [LONG_SYNC_LIMIT, `leader.timeoutMs=${30 * TICK_MS}`],
   }),
   withLocks('sessions of dead clients end in time', deadClients, { size: size(3, 1, true) }),
 ]
