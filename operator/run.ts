@@ -69,6 +69,7 @@ const controller: Controller = {
   log,
   refreshed: new Map(),
   figures: new Map(),
+  loginFailures: new Map(),
   onGone: (namespace, cluster) => {
     metrics.forget(namespace, cluster).catch((error: unknown) => {
       log.warn('metrics', { error: String(error) })
@@ -120,6 +121,7 @@ const forApplications: ApplicationPorts = {
   tree: new TreeClient(),
   clock: systemClock,
   namespaces: environment.namespaces,
+  loginFailures: controller.loginFailures,
 }
 
 const applications = new Queue({

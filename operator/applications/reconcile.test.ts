@@ -87,6 +87,7 @@ function setUp(wanted: JsonObject = {}) {
         clock,
         tree: { open: () => session },
         namespaces: ['apps', 'a', 'b'],
+        loginFailures: new Map(),
       },
       'apps',
       'zk',

@@ -43,6 +43,18 @@ export interface ApplicationPorts extends PasswordPorts {
   readonly clock: Clock
   /** The namespaces that the operator manages; `['']` means all. */
   readonly namespaces: readonly string[]
+  /**
+   * Why the logins of a cluster (`namespace/name`) couldn't be updated in its last pass. The
+   * reconciliation of the cluster reports this in the condition LoginsApplied. It is kept in
+   * memory, because the Secret that would record it may be the very thing that can't be written.
+   */
+  readonly loginFailures: Map<string, string>
+}
+
+/** What a pass has found out about the Secret with the logins. */
+interface LoginsOutcome {
+  isWritten: boolean
+  failure: string | undefined
 }
 
 /**
@@ -69,6 +81,24 @@ export async function reconcileApplications(
   ports: ApplicationPorts,
   namespace: string,
   name: string,
+): Promise<Result> {
+  const outcome: LoginsOutcome = { isWritten: false, failure: undefined }
+  try {
+    return await runPass(ports, namespace, name, outcome)
+  } catch (error) {
+    if (!outcome.isWritten) outcome.failure = error instanceof Error ? error.message : String(error)
+    throw error
+  } finally {
+    if (outcome.failure === undefined) ports.loginFailures.delete(`${namespace}/${name}`)
+    else ports.loginFailures.set(`${namespace}/${name}`, outcome.failure)
+  }
+}
+
+async function runPass(
+  ports: ApplicationPorts,
+  namespace: string,
+  name: string,
+  outcome: LoginsOutcome,
 ): Promise<Result> {
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
@@ -99,7 +129,7 @@ export async function reconcileApplications(
   }
   const isDone = cluster.spec.paused
     ? await pause(ports, objects)
-    : await serve(ports, cluster, secret, listing)
+    : await serve(ports, cluster, secret, listing, outcome)
   const isSettled = isDone || cluster.spec.stopped
   return { againMs: isSettled ? AGAIN_MS.rest : AGAIN_MS.wait, failed: false, isSettled }
 }
@@ -171,6 +201,7 @@ async function serve(
   cluster: ZkCluster,
   secret: LiveObject | undefined,
   listing: Applications | KubeError,
+  outcome: LoginsOutcome,
 ): Promise<boolean> {
   const { kube, clock, random } = ports
   const { namespace, name } = cluster.meta
@@ -195,6 +226,8 @@ async function serve(
         : undefined
       const state = { cluster, members, tree, secret, logins, nowMs }
       done.push(await reconcileAuth(ports, state, wanted, usersProblem))
+      outcome.isWritten = true
+      if (logins.users.length > 0) outcome.failure = usersProblem
     } else done.push(cluster.spec.auth === undefined)
     const heard = isWritable ? members : []
     done.push(await each(users, one => report(ports, one.user, ...userStatus(one, heard))))

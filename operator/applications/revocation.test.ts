@@ -53,6 +53,24 @@ test('a member that keeps a deleted user is named, and degrades the cluster if t
   deepEqual(await reasonsAfter(0), ['Applied', 'Settled', 'AllWell'])
 })
 
+for (const change of ['deletion', 'new password']) {
+  test(`a ${change} that can't be written to the Secret is reported with its cause`, async () => {
+    const { world, user, reasonsAfter } = await withUser()
+    world.kube.refuseObject = what =>
+      what === 'Secret/zk-logins' ? 'a policy denies it' : undefined
+    deepEqual(await reasonsAfter(600_000), ['Applied', 'Settled', 'AllWell'])
+    if (change === 'deletion') world.kube.delete(user)
+    else
+      world.kube.delete(world.kube.all('Secret').find(({ metadata }) => metadata.name === 'shop')!)
+    deepEqual(await reasonsAfter(0), ['UpdateFailed', 'Settled', 'AllWell'])
+    equal(world.condition('LoginsApplied')['status'], 'False')
+    deepEqual(await reasonsAfter(200_000), ['LoginsOutdated', 'LoginsOutdated', 'LoginsOutdated'])
+    match(textAt(world.condition('Degraded'), 'message') ?? '', /a policy denies it/)
+    world.kube.refuseObject = () => undefined
+    deepEqual(await reasonsAfter(0), ['Applied', 'Settled', 'AllWell'])
+  })
+}
+
 test('a ready member that does not answer leaves the result unknown', async () => {
   const { world, unheard, reasonsAfter } = await withUser()
   unheard.add(OBSERVER)

@@ -41,6 +41,8 @@ export interface Controller extends StatusWriter {
    * first real refresh comes REFRESH_MS after the operator has started.
    */
   readonly refreshed: Map<string, number>
+  /** Why a cluster's logins can't be updated, as operator/applications has last found. */
+  readonly loginFailures: Map<string, string>
   /** Called when a cluster no longer exists and no worker handles it. */
   readonly onGone?: (namespace: string, cluster: string) => void
   /** Called with every computed status, even if it isn't written. */
@@ -69,9 +71,10 @@ export async function reconcile(
   namespace: string,
   name: string,
 ): Promise<Result> {
-  const { ports, settings, clock } = controller
+  const { ports, settings, clock, loginFailures } = controller
   const beganMs = clock.monotonicMs()
-  const seen = await observe({ ...ports, clock }, namespace, name).catch(async (error: unknown) => {
+  const observing = { ...ports, clock, loginFailures }
+  const seen = await observe(observing, namespace, name).catch(async (error: unknown) => {
     // Report this in the status, because missing permissions don't fix themselves and users don't
     // read the operator's log.
     if (hasReason(error, ...REFUSALS)) {

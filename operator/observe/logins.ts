@@ -30,6 +30,7 @@ export function readAuth(pod: unknown): AuthStage | undefined {
 export async function observeLogins(
   kube: KubeApi,
   { meta: { namespace, name, uid }, spec }: ZkCluster,
+  failure?: string,
 ): Promise<ObservedLogins | undefined> {
   if (spec.auth === undefined) return undefined
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.logins(name) })
@@ -45,6 +46,7 @@ export async function observeLogins(
     userNames: users.map(user => user.name),
     revision: isForeign ? undefined : stored?.revision,
     deletedUsers: spec.paused ? await deletedUsers(kube, namespace, users) : [],
+    failure,
   }
 }
 

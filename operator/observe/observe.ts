@@ -46,6 +46,7 @@ interface ObservePorts {
   readonly old: OldEnsembleApi
   readonly clock: Clock
   readonly pki: Pki
+  readonly loginFailures?: ReadonlyMap<string, string>
 }
 
 /**
@@ -104,7 +105,7 @@ export async function observe(
     predecessor: sets.length === 0 ? await observePredecessor(kube, cluster, claims) : undefined,
     pools: ownPools.map(readPool),
     backups: forBackups.backups,
-    logins: await observeLogins(kube, cluster),
+    logins: await observeLogins(kube, cluster, ports.loginFailures?.get(`${namespace}/${name}`)),
     certificates,
     objects: new Map(
       [...sets, ...others, ...forBackups.objects, ...(secret === undefined ? [] : [secret])]

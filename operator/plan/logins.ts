@@ -18,11 +18,15 @@ const DELIVERY_MS = 180_000
 
 /** The condition LoginsApplied. Undefined for a cluster without passwords. */
 export function loginsFinding(observed: Observed): Finding | undefined {
-  const { revision, deletedUsers = [] } = observed.logins ?? {}
+  const { revision, failure, deletedUsers = [] } = observed.logins ?? {}
   if (revision === undefined || observed.cluster.spec.kerberos !== undefined) return undefined
   if (deletedUsers.length > 0) {
     const users = listed(deletedUsers)
     return no('Paused', `deleted ZkUsers can still log in while spec.paused is true: ${users}`)
+  }
+  if (failure !== undefined) {
+    const text = `the users can't be updated, so deleted users and replaced passwords may still work: ${failure}`
+    return no(isOverdue(observed) ? 'LoginsOutdated' : 'UpdateFailed', text)
   }
   // Skip members that report no revision of the logins, because they don't use these passwords at
   // all.

@@ -308,6 +308,8 @@ export interface ObservedLogins {
    * list is always empty unless `spec.paused` is set.
    */
   readonly deletedUsers?: readonly string[]
+  /** Why the operator's last attempt to bring the Secret up to date has failed. */
+  readonly failure?: string | undefined
 }
 
 /** One of the two Secrets that the operator manages for TLS between members. */

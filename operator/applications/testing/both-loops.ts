@@ -1,9 +1,10 @@
+import { KubeError } from '../../../lib/kubernetes/errors.ts'
 import type { TestWorld } from '../../controller/testing/world.ts'
 import { reconcileApplications } from '../reconcile.ts'
 
 /** Reconciles the cluster and its applications in turn. Returns whether the cluster has settled. */
 export async function runBothLoops(world: TestWorld, rounds: number): Promise<boolean> {
-  const { kube, ensemble, random } = world
+  const { kube, ensemble, random, loginFailures } = world
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
   const tree = {
     open: () => ({
@@ -15,9 +16,12 @@ export async function runBothLoops(world: TestWorld, rounds: number): Promise<bo
       close: () => {},
     }),
   }
-  const ports = { kube, ensemble, random, clock, tree, namespaces: [''] }
+  const ports = { kube, ensemble, random, clock, tree, namespaces: [''], loginFailures }
   for (let round = 0; round < rounds; round += 5) {
-    await reconcileApplications(ports, 'apps', 'zk')
+    await reconcileApplications(ports, 'apps', 'zk').catch((error: unknown) => {
+      // The operator's queue tries again after such an error.
+      if (!(error instanceof KubeError)) throw error
+    })
     if (await world.settle(5)) return true
   }
   return false

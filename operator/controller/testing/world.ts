@@ -55,6 +55,7 @@ export class TestWorld {
   readonly #disks = new Map<string, Disk>()
   /** VolumeSnapshots by name. */
   readonly #snapshots = new Map<string, Disk>()
+  readonly loginFailures: Map<string, string> = new Map()
   readonly #controller: Controller
   /** How far the operator's clock is ahead of all others. */
   clockErrorMs = 0
@@ -118,6 +119,7 @@ export class TestWorld {
       log: { trace: silent, debug: silent, info: silent, warn: silent, error: silent },
       refreshed: new Map(),
       figures: new Map(),
+      loginFailures: this.loginFailures,
       onGone: (_namespace, cluster) => this.gone.push(cluster),
       onPlan: (_name, plan, _conditions, failure) => {
         this.plans.push(plan)

@@ -122,6 +122,7 @@ export class Scene {
       random: systemRandom,
       clock: { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs },
       namespaces: [''],
+      loginFailures: new Map<string, string>(),
     }
     await reconcileApplications(ports, HOME, 'zk')
     const jaas = secretText(this.find(KINDS.secret, `${HOME}/zk-logins`), 'jaas.conf') ?? ''
