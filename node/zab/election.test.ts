@@ -373,8 +373,17 @@ function afterFailureOf(id: number, options = {}) {
 }
 
 test('a member that has failed to lead gets no vote while the others are a quorum', () => {
-  const { election, hear } = afterFailureOf(3)
+  const { alarm, election, hear } = afterFailureOf(3)
   hear(3, voteFor(3))
+  hear(2, voteFor(2))
+  // Member 2 may not have seen member 3 fail, and may still change its vote.
+  equal(election.decided === undefined, true)
+  alarm('finalize')
+  equal(election.decided?.leader, 2n)
+})
+
+test('nobody waits for the vote of a failed leader that takes no part in the election', () => {
+  const { election, hear } = afterFailureOf(3)
   hear(2, voteFor(2))
   equal(election.decided?.leader, 2n)
 })

@@ -575,9 +575,13 @@ export class Election {
     }
     const { members, options } = this.#core
     const graceMs = this.#disks.graceMs([...this.#received.keys()])
+    // Don't wait for a failed leader, unless it takes part in this election. The other voters may
+    // not have seen it fail, and may still change their votes in its favour.
+    const isAbsent = (id: PeerId): boolean =>
+      this.#unreachable.has(id) ||
+      (this.#candidates.isPassedOver(id) && this.#heard.get(id) !== SenderState.looking)
     const isSettled = (id: PeerId): boolean =>
-      ((this.#unreachable.has(id) || this.#candidates.isPassedOver(id)) && graceMs === 0) ||
-      this.#hasAgreed(this.#received.get(id))
+      (isAbsent(id) && graceMs === 0) || this.#hasAgreed(this.#received.get(id))
     const isComplete =
       members.rules.every(rule => rule.voters.every(isSettled)) &&
       (graceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))

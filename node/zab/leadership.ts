@@ -13,6 +13,12 @@ import { Oracle } from './oracle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { APPOINTED_ROUND } from './vote.ts'
 
+/**
+ * How long an elected leader waits for voters that say that they are connecting, even if the tick
+ * is shorter. Between distant sites, TCP, TLS and the first packet take that long together.
+ */
+const CONNECTING_MS = 2000
+
 /** What `Leadership` needs from the leader. */
 interface LeaderState {
   phase(): LeaderPhase
@@ -33,11 +39,8 @@ export class Leadership {
    * connected since.
    */
   readonly #searching = new Set<PeerId>()
-  /**
-   * When each voter last said that it is connecting to this leader, as a value of `#halfTicks`.
-   * Between distant sites, connecting can take longer than a tick.
-   */
-  readonly #connectingAt = new Map<PeerId, number>()
+  /** Voters whose last notification said that they follow this leader. */
+  readonly #connecting = new Set<PeerId>()
   /** Members that were synchronised with this leader, and then lost their link. */
   readonly #lost = new Set<PeerId>()
   /**
@@ -82,11 +85,11 @@ export class Leadership {
     const isLooking = state === SenderState.looking
     if (!isLooking && this.#leader.isEstablished()) return
     if (!isLooking && Number(leader) === this.#core.me) {
-      this.#connectingAt.set(id, this.#halfTicks)
+      this.#connecting.add(id)
       this.#searching.delete(id)
       return
     }
-    this.#connectingAt.delete(id)
+    this.#connecting.delete(id)
     // If this leader was appointed in a hand-over rather than elected, ignore the vote during the
     // first half tick. Apache members start an election after a hand-over. They learn about the new
     // leader from the answers to their votes, so the sender will probably join. If it doesn't, it
@@ -197,17 +200,13 @@ export class Leadership {
   }
 
   #yieldLeadership(): void {
-    const { me, members, quorumWait } = this.#core
+    const { me, members, options, quorumWait } = this.#core
     if (this.#leader.isEstablished() || this.#searching.size === 0) return
     if (!quorumWait.isOver(this.#halfTicks)) return
-    // Absent voters are asked every half tick, so an older answer means that the voter has failed.
-    const isConnecting = (id: PeerId): boolean =>
-      this.#halfTicks - (this.#connectingAt.get(id) ?? -Infinity) <= 2
-    if (
-      isQuorumOfAll(members.rules, id => id === me || this.#handles.has(id) || isConnecting(id))
-    ) {
-      return
-    }
+    const isEarly = (this.#halfTicks * options.tickTimeMs) / 2 < CONNECTING_MS
+    const isExpected = (id: PeerId): boolean =>
+      id === me || this.#handles.has(id) || (isEarly && this.#connecting.has(id))
+    if (isQuorumOfAll(members.rules, isExpected)) return
     quorumWait.backOff()
     this.#core.emit({ do: 'count', what: 'voterLost', running: 0 })
     this.#core.leaveFailed(me, 'voters are missing, and others look for a leader')

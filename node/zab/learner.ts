@@ -380,7 +380,10 @@ export class Learner {
     }
     if (name !== AlarmName.tick) return
     if (this.#silence.tick()) {
-      this.#giveUp(`leader ${this.leader} was silent too long (${this.#phase})`)
+      const reason = `leader ${this.leader} was silent too long (${this.#phase})`
+      // With a short syncLimit, this happens before the voters have agreed that the leader failed.
+      if (this.#servedBy === undefined) this.#core.leaveFailed(this.leader, reason)
+      else this.#core.leave(reason)
       return
     }
     this.#master?.onTick()

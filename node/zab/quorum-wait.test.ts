@@ -141,13 +141,13 @@ test('an elected leader without a quorum steps down if a voter has another leade
   assert.equal(peer.describe().role, 'looking')
 })
 
-test('it waits for a distant voter for as long as that voter says that it is connecting', () => {
-  const peer = elected([3])
+test('with a short tick, it waits two seconds for a voter that says that it is connecting', () => {
+  const peer = elected([3], { tickTimeMs: 1000 })
   tick(peer, 2)
   peer.step({ on: 'vote', from: 2, notification: { ...looking(4), state: SenderState.following } })
   peer.step({ on: 'vote', from: 5, notification: { ...looking(5), state: SenderState.leading } })
   assert.equal(peer.describe().role, 'leading')
-  tick(peer, 3)
+  tick(peer, 2)
   assert.equal(peer.describe().role, 'looking')
 })
 
