@@ -34,11 +34,13 @@ export class MemoryReport {
   }
 
   check(): void {
-    const { database, memory } = this.#pipeline
-    if (memory.followLimit()) {
+    const { database, limits, memory } = this.#pipeline
+    const isNewLimit = memory.followLimit()
+    if (isNewLimit) {
       this.#log.info('the memory limit has changed', { limitBytes: memory.shares.limitBytes })
     }
-    this.#pipeline.turn(() => memory.review())
+    const mustReview = isNewLimit || limits.heldBack.size > 0 || !memory.canReviewWait
+    if (mustReview) this.#pipeline.turn(() => memory.review())
     const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
     const fullBytes = memory.tree.bytes * (wasTreeFull ? LOW_WATERMARK : 1)
     this.#isTreeFull = database.tree.footprintBytes >= fullBytes

@@ -3,7 +3,8 @@ import type { SaslSide } from '../../lib/wire/digest-md5.ts'
 import type { ErrorCode } from '../../lib/wire/errors.ts'
 import { FrameCutter, type FrameHandler } from '../../lib/wire/frame.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
-import { Perms } from '../../lib/wire/opcodes.ts'
+import { OpCode, Perms } from '../../lib/wire/opcodes.ts'
+import { intAt } from '../../lib/wire/reader.ts'
 import { type Acl, type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { mayAccess } from '../auth/acl.ts'
@@ -302,6 +303,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
     } else if (this.#chunks !== undefined || this.isQueued) this.#keepChunk(chunk)
     else if (hasTime || isBlocked || !this.#hasRequestWith(chunk)) this.#cutter.push(chunk)
     else {
+      // As in `hangUp`, thousands of idle clients may be leaving at the same time.
+      if (isCloseSession(chunk)) this.usage.joinCrowd()
       this.#keepChunk(chunk)
       this.awaitTurn()
     }
@@ -674,4 +677,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.transport.destroy()
     this.#owner.closed(this, reason, isRefused)
   }
+}
+
+/** Whether the chunk looks like a closeSession, which has only a length, an xid and a type. */
+function isCloseSession(chunk: Uint8Array): boolean {
+  return chunk.length === 12 && intAt(chunk, 8) === OpCode.closeSession
 }

@@ -18,6 +18,11 @@ import { SessionCloser } from './session-closer.ts'
  * expire, expiry is checked this many times within that extra time.
  */
 const CHECKS_PER_MARGIN = 4
+/**
+ * One check expires at most this many sessions, and the next check then follows at once. Each expiry
+ * is logged, so thousands of them at once would hold up the other clients.
+ */
+const EXPIRED_AT_ONCE = 100
 
 /**
  * Runs the periodic tasks of the member's current role, which expire sessions and delete empty
@@ -133,11 +138,14 @@ export function expireSessions(pipeline: Pipeline): number {
   const nowMs = ports.clock.monotonicMs()
   const marginMs = expiryMarginMs(config.tickTimeMs)
   const waitMs = config.sessions.hasLockGuarantee ? marginMs : 0
-  const mayExpire = (session: Session): boolean => {
+  const isOver = (session: Session): boolean => {
     if (session.isClosing) return true
     if (nowMs < session.heardAtMs + session.timeoutMs + waitMs) return false
     return ports.ensemble?.mayExpire(session, nowMs) ?? true
   }
+  let count = 0
+  const mayExpire = (session: Session): boolean =>
+    count < EXPIRED_AT_ONCE && isOver(session) && ++count > 0
   const silent = global.dueBy(nowMs + config.tickTimeMs)
   // A learner expires only local sessions. The leader expires the global ones.
   const due = [
@@ -150,6 +158,7 @@ export function expireSessions(pipeline: Pipeline): number {
       for (const session of due) expire(pipeline, session)
     })
   }
+  if (count === EXPIRED_AT_ONCE) return 1
   const nextMs = local.untilNextMs(nowMs)
   return silent.length === 0 ? nextMs : Math.min(nextMs, marginMs / CHECKS_PER_MARGIN)
 }

@@ -134,7 +134,7 @@ test('a client waits with the others after it was part of a crowd, or if it send
   assert.ok(loop.waitOf(loop.client('cache', 0.015), 1 << 20) > 50)
 })
 
-test('clients that overtake get only half of the time, however many they are', () => {
+test('clients that overtake get only a fifth of the time, however many they are', () => {
   const loop = new Loop()
   loop.addReaders(20)
   loop.run(1000)
@@ -143,7 +143,17 @@ test('clients that overtake get only half of the time, however many they are', (
     for (let i = 0; i < 10; i++) loop.ask(loop.client('new'))
     loop.round()
   }
-  assert.ok(loop.served.length <= 2 * 20 + 2 * SLICE_MS, `${loop.served.length} turns`)
+  assert.ok(loop.served.length <= 1.25 * 20 + 2 * SLICE_MS, `${loop.served.length} turns`)
+})
+
+test('a long round of reading is not followed by a long slice', () => {
+  const loop = new Loop()
+  loop.addReaders(200)
+  loop.run(100)
+  loop.served.length = 0
+  loop.spentMs += 150
+  loop.round()
+  assert.equal(loop.served.length, SLICE_MS)
 })
 
 test('beside new connections, busy clients keep a quarter to a third of the time, and take turns', () => {

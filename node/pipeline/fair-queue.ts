@@ -1,8 +1,8 @@
 /**
  * Decides whose work runs next on a busy member (docs/internals/pipeline.md "Sharing the thread").
  *
- * Connections with work wait in one queue, and each gets a short turn. Half of the time goes to the
- * connection that has waited longest, so that no connection waits forever. The other half goes to
+ * Connections with work wait in one queue, and each gets a short turn. Most of the time goes to the
+ * connection that has waited longest, so that no connection waits forever. The rest goes to
  * the connection that has used the least time lately, so that a client with few requests hardly
  * notices the others. In this file, "turn" always means a connection's turn in this queue, and not
  * `Pipeline.turn`.
@@ -27,6 +27,12 @@ export const SLICE_MS = 5
  * below this minimum, most of the time would go to system calls.
  */
 export const TURN_MIN_MS = 0.25
+/**
+ * The time for connections that overtake, as a fraction of the time for those that have waited
+ * longest. A client with few requests needs very little of it. A larger share would only go to
+ * clients that loop over small requests, and would lengthen the silence of all others.
+ */
+const OVERTAKING_PER_ORDER: number = 1 / 4
 /**
  * Connected clients are served in periods called slices, and new connections are accepted in the
  * breaks between them. This is the length of a slice, as a fraction of the length of the break
@@ -147,8 +153,8 @@ export class FairQueue<T extends Client> {
   #nextPlace = 0
   /**
    * Keeps the balance between the two ways of choosing the next client. It is the time spent on
-   * clients that were chosen for their rank, minus the time spent on clients that had waited
-   * longest. While it is positive, the client that has waited longest goes next.
+   * clients that were chosen for their rank, minus the time that they have earned
+   * (`OVERTAKING_PER_ORDER`). While it is positive, the client that has waited longest goes next.
    */
   #overtakingMs = 0
   /** The client that is being served now. `#beganMs` is the time at which its turn began. */
@@ -158,6 +164,8 @@ export class FairQueue<T extends Client> {
   #turnEndMs = 0
   /** When the first input of this round of the event loop was read. */
   #readFromMs: number | undefined = undefined
+  /** When `serveBetweenReads` next serves clients in this round. */
+  #betweenReadsAtMs: number | undefined = undefined
   /** Whenever the state isn't `idle`, a call of `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
@@ -231,13 +239,32 @@ export class FairQueue<T extends Client> {
    */
   add(client: T, waitingBytes: number): void {
     const { usage } = client
-    const nowMs = this.#loop.monotonicMs()
-    const runningMs = client === this.#running ? this.#costMs(client, nowMs) : 0
-    const costMs = usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
-    const rank = Math.min(CROWD_RANK - 1, 32 - Math.clz32(costMs / FIRST_RANK_MS))
-    this.#ranks[usage.crowdTurns > 0 ? CROWD_RANK : rank]!.push(client)
+    this.#ranks[usage.crowdTurns > 0 ? CROWD_RANK : this.#rankOf(client, waitingBytes)]!.push(
+      client,
+    )
     usage.place = this.#nextPlace++
     this.#length++
+  }
+
+  /**
+   * Call this after each read from a socket. One round of the event loop reads every socket that
+   * has input, which can be thousands. During such a round, this method serves the clients with the
+   * best ranks for a moment after every `SLICE_MS`.
+   */
+  serveBetweenReads(): void {
+    if (this.#length === 0) return
+    this.#betweenReadsAtMs ??= this.#loop.monotonicMs() + SLICE_MS
+    if (this.#beganMs < this.#betweenReadsAtMs) return
+    this.#breakLeftMs = SERVED_PER_BREAK_MS
+    this.#serveInBreak()
+    this.#betweenReadsAtMs = this.#loop.monotonicMs() + SLICE_MS
+  }
+
+  #rankOf(client: T, waitingBytes: number): number {
+    const nowMs = this.#loop.monotonicMs()
+    const runningMs = client === this.#running ? this.#costMs(client, nowMs) : 0
+    const costMs = client.usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
+    return Math.min(CROWD_RANK - 1, 32 - Math.clz32(costMs / FIRST_RANK_MS))
   }
 
   #run(client: T, nowMs: number): void {
@@ -260,7 +287,8 @@ export class FairQueue<T extends Client> {
         nowMs,
         Math.max(TURN_MIN_MS, SLICE_MS / 2 / this.#length),
       )
-      const overtakingMs = this.#overtakingMs + (rank === oldest ? -tookMs : tookMs)
+      const overtakingMs =
+        this.#overtakingMs + (rank === oldest ? -tookMs * OVERTAKING_PER_ORDER : tookMs)
       this.#overtakingMs = Math.max(-SLICE_MS / 2, overtakingMs)
       nowMs += tookMs
     }
@@ -313,7 +341,7 @@ export class FairQueue<T extends Client> {
    * in each round.
    */
   readonly #endRound = (): void => {
-    this.#readFromMs = undefined
+    this.#readFromMs = this.#betweenReadsAtMs = undefined
     const acceptedCount = this.#loop.acceptedCount()
     const hasAccepted = acceptedCount !== this.#acceptedCount
     this.#acceptedCount = acceptedCount
@@ -344,7 +372,9 @@ export class FairQueue<T extends Client> {
       this.#breakEndCpuMs = cpuMs + Math.max(BREAK_MAX_CPU_MS, firstRoundMs * BREAK_PER_FIRST_ROUND)
     }
     if (hasAccepted && cpuMs < this.#breakEndCpuMs && nowMs < this.#breakEndMs) return
-    const earnedMs = (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK
+    // No socket is read during a slice, so keep it short unless new connections took the time.
+    const hasHadAccepts = hasAccepted || this.#breakRounds > 1
+    const earnedMs = hasHadAccepts ? (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK : 0
     this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs, SLICE_MAX_MS)))
   }
 }

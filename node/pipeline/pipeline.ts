@@ -347,6 +347,7 @@ export class Pipeline implements ConnectionOwner {
     } finally {
       this.#endTurn()
     }
+    queue.serveBetweenReads()
   }
 
   /** Called when the operating system has accepted the pending output of this connection. */

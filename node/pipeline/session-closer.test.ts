@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
-import { CLOSED_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
+import { expireSessions } from './expiry.ts'
+import { CLOSED_AT_ONCE_MAX, SESSIONS_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TimedMember } from './testing/loop.ts'
@@ -85,6 +86,30 @@ test('sessions that expire together end in turns, each in one transaction', () =
   finish(ensemble)
   const types = ensemble.history.slice(from).map(({ type }) => type)
   assert.deepEqual(types, Array(12).fill(OpCode.closeSession))
+})
+
+test('hundreds of sessions that close together are committed in batches, and all are answered', () => {
+  const ensemble = new TestEnsemble(1)
+  lead(ensemble.leader)
+  const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 20 }, () => owner(ensemble, 0, 1))
+  const xids = clients.map(client => client.ask(OpCode.closeSession))
+  assert.equal(ensemble.leader.undelivered, SESSIONS_AT_ONCE_MAX)
+  ensemble.settle()
+  finish(ensemble)
+  assert.deepEqual(
+    clients.map(({ replies }) => replies.at(-1)?.xid),
+    xids,
+  )
+})
+
+test('hundreds of sessions that expire together are spread over checks that follow at once', () => {
+  const member = new TimedMember()
+  for (let i = 0; i < 130; i++) member.connect(4000)
+  member.advance(20_000)
+  assert.equal(member.undelivered, 100)
+  assert.ok(expireSessions(member.pipeline) > 1)
+  member.finish()
+  assert.equal(member.database.sessions.size, 0)
 })
 
 test('a small session does not wait for the end of a large one', () => {

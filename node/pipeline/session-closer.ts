@@ -1,6 +1,6 @@
 /**
- * Spreads the deletion of many ephemeral znodes over time. One transaction that deletes a million
- * of them would stop every member for seconds, and the followers would depose their leader.
+ * Spreads the end of many sessions, or of one with many ephemeral znodes, over time. One transaction
+ * that deletes a million znodes would stop every member for seconds, and the followers would depose their leader.
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -21,6 +21,11 @@ export const CLOSED_AT_ONCE_MAX = 5000
  * the path in memory.
  */
 const USUAL_PATH_BYTES = 256
+/**
+ * The maximum number of sessions whose closeSession is in flight. Closing a session's connection is
+ * slow, and all other clients would wait if thousands of these transactions were committed together.
+ */
+export const SESSIONS_AT_ONCE_MAX = 150
 const POLL_MS = 1
 
 interface Closing {
@@ -49,8 +54,9 @@ export class SessionCloser implements Closer {
   readonly #queue = new Ring<Closing>()
   readonly #queued = new Set<SessionId>()
   #alarm: Alarm | undefined = undefined
-  /** The number of deletions in flight, and the zxid of the last one. */
+  /** The numbers of deletions and of closed sessions in flight, and the zxid of the last one. */
   #inFlight = 0
+  #sessionsInFlight = 0
   #untilZxid: bigint = NO_ZXID
 
   constructor(pipeline: Pipeline, timers: Pick<Timers, 'after'>) {
@@ -82,7 +88,7 @@ export class SessionCloser implements Closer {
     this.#pipeline.turn(() => {
       for (let next = queue.peek(); next !== undefined; next = queue.peek()) {
         if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)
-        else if (this.#inFlight > 0) return
+        else if (this.#inFlight + this.#sessionsInFlight > 0) return
         // Delete some znodes of this large session. Then move the session to the back of the queue,
         // so that it doesn't hold up the other sessions.
         else queue.push(this.#deleteSome(queue.shift()!))
@@ -93,11 +99,13 @@ export class SessionCloser implements Closer {
 
   #closeAtOnce(id: SessionId, close: () => void): boolean {
     const { database } = this.#pipeline
-    if (database.lastZxid >= this.#untilZxid) this.#inFlight = 0
+    if (database.lastZxid >= this.#untilZxid) this.#inFlight = this.#sessionsInFlight = 0
+    if (this.#sessionsInFlight >= SESSIONS_AT_ONCE_MAX) return false
     const count = weightOf(database.tree, id)
     if (this.#inFlight + count > CLOSED_AT_ONCE_MAX) return false
     close()
-    if (count > 0) this.#proposed(count)
+    this.#sessionsInFlight++
+    this.#proposed(count)
     return true
   }
 

@@ -183,6 +183,19 @@ test('a request overtakes the clients that have hung up before it', () => {
   assert.ok(pipeline.connections.size >= 50 - SLICE_MS)
 })
 
+test('a request is answered while thousands of closeSession requests are still being read', () => {
+  const { member, client, others } = timed(40, 0)
+  member.useUpSlice()
+  for (const [i, other] of others.entries()) {
+    member.loop.spentMs += SLICE_MS / 10
+    other.ask(OpCode.closeSession)
+    if (i === 20) client.ping()
+  }
+  assert.deepEqual([client.replies.length, member.undelivered], [1, 0])
+  member.finish()
+  assert.equal(member.database.sessions.size, 1)
+})
+
 test('a session lives while its request waits, but not while only its notification does', () => {
   const { member, client, others } = timed(30, 0)
   for (const other of others) {

@@ -57,7 +57,7 @@ async function main(args: readonly string[]): Promise<void> {
   }
   if (args[0] === 'overloads') {
     const { benchOverloads } = await import('./overloads/run.ts')
-    const all = ['--seconds', '8', ...args.slice(1)]
+    const all = ['--seconds', '20', ...args.slice(1)]
     return await benchOverloads(parseOptions(all, import.meta.dirname), command)
   }
   if (args[0] === 'etcd') {

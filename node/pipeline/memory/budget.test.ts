@@ -28,6 +28,23 @@ function watch(client: TestClient, count: number): number {
   return count
 }
 
+test('with many connections, the regular review waits only for a while, and only with memory to spare', () => {
+  for (const [usedMib, mayWait] of [
+    [100, true],
+    [700, false],
+  ] as const) {
+    const ports = { memory: { ...fixedMemory(1024 * MIB), usedBytes: () => usedMib * MIB } }
+    const member = new TestMember({ config: { maxClientCnxns: 0 }, ports })
+    const { memory } = member.pipeline
+    for (let i = 0; i < 2000; i++) member.open()
+    member.pipeline.turn(() => memory.review())
+    member.advance(500)
+    assert.equal(memory.canReviewWait, mayWait)
+    member.advance(500)
+    assert.equal(memory.canReviewWait, false)
+  }
+})
+
 test('the shares are those that the manual states', () => {
   const rows = [256, 1024, 4096].map(limitMib => {
     const { dataBytes, reserveBytes, clientBytes } = memoryShares(testConfig(), limitMib * MIB)

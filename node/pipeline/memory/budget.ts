@@ -38,6 +38,8 @@ const REPLY_LEAST_BYTES: number = 3 << 19
  * trigger a review.
  */
 const RETRY_MS = 50
+/** With 10,000 connections, the regular review may wait for five seconds. */
+const REVIEW_WAITS_MS_PER_HOLDER = 0.5
 const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
 interface Ports {
@@ -79,6 +81,8 @@ export class MemoryBudget {
    */
   #excessBytes = 0
   readonly #kernelChecks = new KernelChecks()
+  #reviewedAtMs = 0
+  #hasBehind = false
   #willRetry = false
   #areSocketsLarge = false
 
@@ -261,6 +265,7 @@ export class MemoryBudget {
   review(): void {
     const { footprintBytes, replies } = this.#owner.database.tree
     const nowMs = this.#ports.clock.monotonicMs()
+    this.#reviewedAtMs = nowMs
     this.#measure(nowMs)
     const decision = this.#decide(footprintBytes + replies.heldBytes + this.#sessions.bytes)
     const freeBytes = decision.isCritical ? 0 : Math.max(0, decision.maxBytes - decision.usedBytes)
@@ -271,6 +276,21 @@ export class MemoryBudget {
     this.tree.leaveToClients(decision.admission.wantedBytes)
     if (this.isShortOfRoom) this.#retryLater()
     this.#owner.onReview()
+  }
+
+  /**
+   * Whether the regular review can wait. A review measures every connection, which holds up all
+   * clients if there are thousands. It can wait while memory is plentiful and no client is behind,
+   * because growing buffers use up `#creditBytes`, which causes a review anyway.
+   */
+  get canReviewWait(): boolean {
+    const { isCritical, maxBytes, usedBytes } = this.#decision
+    if (this.#hasBehind || isCritical || this.isShortOfRoom || usedBytes > maxBytes / 2)
+      return false
+    const halfBytes = this.#shares.safeBytes / 2
+    const sinceMs = this.#ports.clock.monotonicMs() - this.#reviewedAtMs
+    const isRecent = sinceMs < Math.min(this.#holdings.size, 10_000) * REVIEW_WAITS_MS_PER_HOLDER
+    return isRecent && this.#excessBytes < -halfBytes
   }
 
   /**
@@ -312,6 +332,7 @@ export class MemoryBudget {
       if (each.isBehind) behind.push(each)
       kernelBytes += each.kernelBytes
     }
+    this.#hasBehind = behind.length > 0
     if (isContested) for (const each of behind) each.checkForStall(nowMs)
     checks.measured(behind, byPeer !== undefined, nowMs)
     const processMaxBytes = this.#shares.safeBytes - Math.max(socketBytes, kernelBytes)
