@@ -22,7 +22,7 @@ import {
   withLocks,
 } from './lease-stage.ts'
 import type { Scene } from './scene.ts'
-import { anotherLeads, leaderOf, members, others, serve, within } from './stage.ts'
+import { anotherLeads, breakLinks, leaderOf, members, others, serve, within } from './stage.ts'
 
 /** Each member in turn is cut off with its clients, which never learn of a close. */
 async function cutOffWithClients(ensemble: Ensemble): Promise<void> {
@@ -198,15 +198,20 @@ async function unknownSession(ensemble: Ensemble): Promise<void> {
   expect(isKept, 'a client was told that its session had expired')
 }
 
-/** Apache's clients do not notice a cut below syncLimit, although our learners leave sooner. */
+/**
+ * Clients don't notice a cut that is shorter than syncLimit. The second follower also loses its
+ * link during the cut, so it has no leader for a while.
+ */
 async function shortCut(ensemble: Ensemble): Promise<void> {
-  for (const follower of others(ensemble, leaderOf(ensemble))) {
+  for (const [i, follower] of others(ensemble, leaderOf(ensemble)).entries()) {
     await calmDown(ensemble)
     const sockets = ensemble.clients.map(({ socket }) => socket)
     cutOff(ensemble, [follower])
-    await ensemble.run(SYNC_LIMIT_MS - TICK_MS)
+    await ensemble.run(2 * TICK_MS)
+    if (i === 1) breakLinks(ensemble, follower)
+    await ensemble.run(SYNC_LIMIT_MS - 3 * TICK_MS)
     await calmDown(ensemble)
-    const isKept = ensemble.clients.every(({ socket }, i) => socket === sockets[i])
+    const isKept = ensemble.clients.every(({ socket }, at) => socket === sockets[at])
     expect(isKept, 'a client lost its connection')
   }
 }
