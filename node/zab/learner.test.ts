@@ -171,6 +171,15 @@ test('a connecting learner leaves a leader that has moved on to another election
   ok(learner.core.failedLeaders.has(LEADER))
 })
 
+test('a connecting learner leaves a leader that has changed its own vote in the same election', () => {
+  const learner = new TestLearner()
+  const vote = voteFor(3, 'looking', { round: 1n })
+  equal(
+    learner.during(() => learner.role.onNotification(LEADER, vote)),
+    'leave',
+  )
+})
+
 test('a link that breaks before the first answer is opened again, a limited number of times', () => {
   const learner = new TestLearner(coreOf({ connectRetryMs: [5] })).reach('registered')
   equal(learner.on({ on: 'linkDown', link: LEADER }), '')

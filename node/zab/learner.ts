@@ -9,6 +9,7 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import {
   NO_STANCE,
+  NO_VOTE,
   type Notification,
   SenderState,
   type Stance,
@@ -159,16 +160,18 @@ export class Learner {
    * Handles an election notification from the elected leader, before that leader has finished
    * synchronising this member.
    */
-  #onElected({ round, state }: Notification): void {
+  #onElected({ leader, round, state }: Notification): void {
     if (state === SenderState.leading) {
       if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
       this.#expectsSignOfLife = false
       return
     }
     // A learner often knows the result of an election before the leader does. So a LOOKING
-    // notification from the leader is normal, unless it is from a later election round than ours.
+    // notification from the leader is normal, unless it is from a later election round than ours,
+    // or a late vote has made the leader support another candidate.
     const own = this.#core.voting.vote.round
-    if (own === APPOINTED_ROUND || round <= own || this.#link >= 0) return
+    const isForAnother = round === own && leader !== NO_VOTE && Number(leader) !== this.leader
+    if (own === APPOINTED_ROUND || (round <= own && !isForAnother) || this.#link >= 0) return
     this.#giveUp(`leader ${this.leader} has moved on to another election`)
   }
 
