@@ -31,6 +31,7 @@ const MISTAKES: readonly Mutant[] = [
     file: 'node/zab/heartbeat.ts',
     find: 'this.#isStuck ? { ...stated, stuck: 1 } : stated',
     replace: 'stated',
+    scene: 'a leader that hears nobody',
   },
   {
     name: 'a follower that hears its leader first takes itself for superseded',
@@ -42,5 +43,5 @@ const MISTAKES: readonly Mutant[] = [
 
 export const LIVENESS: readonly Mutant[] = MISTAKES.map(mistake => ({
   ...mistake,
-  isOfLiveness: true,
+  isOfLiveness: mistake.scene === undefined,
 }))

@@ -257,12 +257,24 @@ async function allStop(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/** Its pings still arrive, so the followers learn of the fault only from what the pings say. */
+async function deafLeader(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const rest = others(ensemble, leader)
+  await ensemble.run(5 * TICK_MS)
+  for (const { id } of rest) ensemble.net.cut(id, leader.id)
+  await within(ensemble, 15 * TICK_MS, 'another member leads', () =>
+    rest.some(({ isLeading }) => isLeading),
+  )
+}
+
 const SLOW_TICK = { settings: ['tickTime=2000'] }
 
 export const LEADERS: readonly Scene[] = [
   scene('2845, 1154, 1156: a deposed leader returns', deposedLeader),
   scene('a leader pauses and continues', frozenLeader),
   scene('a leader whose machine is gone', unreachableLeader, { settings: ['syncLimit=30'] }),
+  scene('a leader that hears nobody', deafLeader, { settings: ['syncLimit=30'] }),
   scene('a follower whose packets are lost', silentFollower),
   scene('a follower that restarts again and again', flappingFollower),
   scene('3537: old votes arrive late', oldVotes),
