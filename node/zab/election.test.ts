@@ -36,6 +36,7 @@ function looking(core = coreOf()) {
     alarm: (name: AlarmName, times = 1) => {
       for (let i = 0; i < times; i++) driver.during(() => election.onAlarm(name))
     },
+    peerUp: (peer: number) => driver.during(() => election.onPeerUp(peer)),
     vote: () => driver.last('notify').notification,
     waitMs: () => driver.last('setAlarm').afterMs,
   }
@@ -380,6 +381,17 @@ test('a member that has failed to lead gets no vote while the others are a quoru
   equal(election.decided === undefined, true)
   alarm('finalize')
   equal(election.decided?.leader, 2n)
+})
+
+test('a peer in a crash loop restarts the timer of an election only once', () => {
+  const { alarm, peerUp, waitMs } = looking()
+  const afterReturn = () => {
+    alarm('notify', 2)
+    peerUp(3)
+    return waitMs()
+  }
+  equal(afterReturn(), 200)
+  equal(afterReturn(), 800)
 })
 
 test('nobody waits for the vote of a failed leader that takes no part in the election', () => {

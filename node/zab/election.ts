@@ -81,6 +81,8 @@ export class Election {
   readonly #heard = new Map<PeerId, SenderState>()
   /** The voters whose last notification names no candidate. */
   readonly #abstaining = new Set<PeerId>()
+  /** The peers whose return has restarted the `notify` timer. */
+  readonly #returned = new Set<PeerId>()
   readonly #disks: DiskRules
   #turns = 0
   #proposal: Vote
@@ -256,7 +258,10 @@ export class Election {
   onPeerUp(peer: PeerId): void {
     const { minNotificationMs } = this.#core.options
     this.#sendVote([peer])
-    if (this.#intervalMs <= minNotificationMs) return
+    // Restarting the timer loses the time that it has already run. A peer in a crash loop would
+    // keep `#elapsedMs` from advancing, so each peer may restart it only once.
+    if (this.#intervalMs <= minNotificationMs || this.#returned.has(peer)) return
+    this.#returned.add(peer)
     this.#intervalMs = minNotificationMs
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: minNotificationMs })
   }
