@@ -3,7 +3,8 @@
  * member is passed over if it has just failed as a leader
  * (docs/internals/decisions/0018-a-healthy-majority-serves.md), provided that another voter can get
  * a quorum. After a time limit, the failed leader becomes eligible again, because it may be the
- * only reachable member with the newest history.
+ * only reachable member with the newest history. A member that this member can't hear is passed
+ * over too, without a time limit.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
@@ -32,12 +33,12 @@ export class Candidates {
    */
   get ownObjections(): number {
     const { failedLeaders } = this.#core
-    const own = this.#passedOver.filter(id => failedLeaders.has(id) || this.#unheard.includes(id))
+    const own = [...this.#passedOver.filter(id => failedLeaders.has(id)), ...this.#unheard]
     return own.reduce((bits, id) => bits | this.#bitOf(id), 0)
   }
 
   isPassedOver(id: PeerId): boolean {
-    return this.#passedOver.includes(id)
+    return this.#passedOver.includes(id) || this.#unheard.includes(id)
   }
 
   /**
@@ -57,7 +58,7 @@ export class Candidates {
    * changed.
    */
   review(takesPart: (id: PeerId) => boolean): boolean {
-    const { disk, failedLeaders, members, options } = this.#core
+    const { contacts, disk, failedLeaders, members, options } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
       isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
     // Also skip a candidate if it can't get a quorum because too many other voters reject it.
@@ -68,32 +69,42 @@ export class Candidates {
     // waits to hear from all voters before it votes. If it then skipped the only voter with the
     // newest writes, those writes could be lost.
     const hasLostDisk = disk.isBlank || disk.hasHeardAll
-    const isOn = options.leaderTimeoutMs > 0 && !this.#isPatienceOver && !hasLostDisk
+    const isOn = options.leaderTimeoutMs > 0 && !hasLostDisk
+    // Another voter may hear a candidate that this member can't reach, and pass on its vote. Apache
+    // and version 0.4 would never drop such a candidate, so with them it has to be tried. A member
+    // that was heard earlier isn't dropped, because the votes would then follow its crash loop.
+    const isMixed = members.voters.some(id => contacts.givesNoStance(id))
+    const dropsAbsent = isOn && !isMixed && isQuorum(() => true)
+    const absent = members.voters.filter(
+      id => dropsAbsent && !takesPart(id) && !this.#objections.has(id),
+    )
+    const blocked = members.voters.filter(id => !absent.includes(id) && isBlocked(id))
     const passedOver: PeerId[] = []
-    for (const id of isOn
-      ? new Set([...failedLeaders.ids, ...members.voters.filter(isBlocked)])
-      : []) {
+    for (const id of isOn ? new Set([...failedLeaders.ids, ...blocked]) : []) {
       const stands = (other: PeerId): boolean => other !== id && !passedOver.includes(other)
       const helps = members.voters.some(
         other => stands(other) && takesPart(other) && this.#canVoteFor(id, other),
       )
       if (isQuorum(other => stands(other) || (other === id && helps))) passedOver.push(id)
     }
-    this.#unheard = passedOver.filter(id => !takesPart(id))
+    const unheard = [...absent, ...passedOver.filter(id => !takesPart(id))]
+    const hasOtherUnheard = unheard.join() !== this.#unheard.join()
+    this.#unheard = unheard
     this.#dispensable = passedOver.filter(id => isQuorum(other => other !== id))
     const text = passedOver.join(' ')
-    if (text === this.#passedOver.join(' ')) return false
+    if (text === this.#passedOver.join(' ')) return hasOtherUnheard
     this.#passedOver = passedOver
     this.#core.note('lets others go first', { failedToLead: text || 'none' })
     return true
   }
 
   /**
-   * Makes all skipped members eligible for election again if the election has taken too long.
+   * Makes the failed leaders eligible for election again if the election has taken too long.
    * Returns true if it has done so.
    */
   readmitAfter(elapsedMs: number): boolean {
     const { failedLeaders } = this.#core
+    if (this.#isPatienceOver) return false
     if (this.#passedOver.length === 0 || elapsedMs < failedLeaders.patienceMs) return false
     failedLeaders.forgive()
     this.#isPatienceOver = true

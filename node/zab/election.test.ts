@@ -394,6 +394,21 @@ test('a peer in a crash loop restarts the timer of an election only once', () =>
   equal(afterReturn(), 800)
 })
 
+test("a member votes for no candidate that it can't reach, unless it has to follow Apache's vote", () => {
+  for (const [stance, leader] of [
+    [NO_STANCE, 1n],
+    [undefined, 3n],
+  ] as const) {
+    const core = coreOf()
+    const relayed = { ...voteFor(3), stance }
+    core.contacts.onPeerDown(3)
+    core.contacts.hear(2, relayed)
+    const { hear, vote } = looking(core)
+    hear(2, relayed)
+    equal(vote().leader, leader)
+  }
+})
+
 test('nobody waits for the vote of a failed leader that takes no part in the election', () => {
   const { election, hear } = afterFailureOf(3)
   hear(2, voteFor(2))

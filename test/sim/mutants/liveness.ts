@@ -23,7 +23,7 @@ const MISTAKES: readonly Mutant[] = [
   {
     name: 'a member that has failed to lead is elected again at once',
     file: 'node/zab/candidates.ts',
-    find: 'options.leaderTimeoutMs > 0 && !this.#isPatienceOver',
+    find: 'options.leaderTimeoutMs > 0 && !hasLostDisk',
     replace: 'false',
   },
   {
