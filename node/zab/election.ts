@@ -14,7 +14,7 @@ import {
 import { Candidates } from './candidates.ts'
 import type { Core } from './core.ts'
 import { DiskRules } from './disks/disk-rules.ts'
-import { isSameEnsemble, NO_ID } from './disks/ensemble-id.ts'
+import { confirmedId, isSameEnsemble, NO_ID } from './disks/ensemble-id.ts'
 import { AlarmName } from './inputs.ts'
 import { type ElectionStatus, questionOf, statusFacts } from './no-leader.ts'
 import { Oracle } from './oracle.ts'
@@ -225,7 +225,9 @@ export class Election {
     for (const [id, ballot] of this.#established) {
       const isLeader = ballot.state === SenderState.leading && Number(ballot.leader) === id
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
-      if (!isLeader || !(isElected || isSameEnsemble(ballot.ensembleId, ensembleId))) continue
+      // This member's id may still be provisional, if it crashed just after the id was chosen.
+      const isOurs = isSameEnsemble(confirmedId(ballot.ensembleId), confirmedId(ensembleId))
+      if (!isLeader || !(isElected || isOurs)) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
       if (!this.#disks.isFit(ballot) || this.#candidates.isDispensable(id)) continue
       // This member has just given that leader up. The voters that left with it may be slow to
