@@ -61,6 +61,17 @@ test('a follower that doubts the leader leaves together with a voter that has gi
   deepEqual([after(2500), after(1000)], [2500, 4000])
 })
 
+test('a leader that only wakes for a moment gets less time, unlike one that has recovered', () => {
+  const after = (pingsAtMs: readonly number[]) => {
+    const { leavesAfterMs, watch } = watching()
+    return leavesAfterMs(ms => {
+      if (pingsAtMs.includes(ms)) watch.onPacket(PING)
+      return watch.onNotification(3, DOUBTS)
+    })
+  }
+  deepEqual([after([3000]), after([3000, 4000])], [3500 + 2500, 4500 + 4000])
+})
+
 test("the leader's own timeout counts, because it pings for that one", () => {
   const { leavesAfterMs, watch } = watching({ options: { leaderTimeoutMs: 1000 } })
   equal(

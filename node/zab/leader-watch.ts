@@ -90,6 +90,8 @@ export class LeaderWatch {
   #quietChecks = 0
   /** True if the leader has shown that it is alive and reachable since it last fell silent. */
   #isBack = false
+  /** True if the leader has shown only one sign of life since this member last doubted it. */
+  #wasOnlyWoken = false
   /** How long a suspected network outage has lasted, counted in periodic checks (`onAlarm`). */
   #outageChecks = 0
   #durable: Zxid
@@ -189,6 +191,7 @@ export class LeaderWatch {
     this.#last = history.last
     this.#delivered = history.delivered
     if (hasLife) {
+      this.#wasOnlyWoken = this.doubts && this.#statedMs !== undefined
       this.#silentChecks = this.#outageChecks = 0
       this.#isBack = false
       this.#opinions.clear()
@@ -221,6 +224,8 @@ export class LeaderWatch {
    */
   get #limitChecks(): number {
     const { syncLimitTicks, tickTimeMs } = this.#core.options
+    // A starved leader may run for a moment just before each timeout, without finishing any write.
+    if (this.#wasOnlyWoken) return DOUBT_CHECKS + 1
     if (!this.#isUnstated || this.#quietChecks >= QUIET_CHECKS) return LIMIT_CHECKS
     return LIMIT_CHECKS * Math.max(1, (syncLimitTicks * tickTimeMs) / this.#limitMs)
   }
