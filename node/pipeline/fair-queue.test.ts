@@ -123,14 +123,18 @@ test('a pause of the process does not cost the client that was running its rank'
   assert.ok(loop.waitOf(light) <= SLICE_MS + 1)
 })
 
-test('a client waits with the others after it was part of a crowd, or if it sends much', () => {
+test('a client waits with the others while it is part of a crowd, or if it sends much', () => {
   const loop = new Loop()
   loop.addReaders(100)
   loop.run(2000)
-  const watcher = loop.client('watcher', 0.015)
-  watcher.usage.joinCrowd()
-  const waits = [0, 1, 2].map(() => loop.waitOf(watcher) > 50)
-  assert.deepEqual(waits, [true, true, false])
+  const newcomer = (name: string): Client => ({ ...loop.client(name, 0.015), usage: new Usage() })
+  assert.ok(loop.waitOf(newcomer('alone')) <= SLICE_MS + 1)
+  const watcher = newcomer('watcher')
+  const isLate = (): boolean => {
+    for (let i = 0; i < 20; i++) loop.ask(newcomer('other'))
+    return loop.waitOf(watcher) > 50
+  }
+  assert.deepEqual([isLate(), isLate(), isLate()], [true, true, false])
   assert.ok(loop.waitOf(loop.client('cache', 0.015), 1 << 20) > 50)
 })
 

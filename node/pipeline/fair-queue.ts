@@ -105,6 +105,14 @@ const CROWD_RANK = 10
  * for this many turns.
  */
 const CROWD_TURNS = 2
+/**
+ * A few such connections aren't a crowd. They get this rank while fewer than `FEW_CLIENTS` wait in
+ * it, unless they have sent much. Otherwise a client that reconnects to a saturated member would
+ * wait behind every heavy client, and might give up its connection again.
+ */
+const NEWCOMER_RANK = 2
+const FEW_CLIENTS = 8
+const FEW_BYTES = 2048
 
 /** What the queue knows about one connection. */
 export class Usage {
@@ -238,11 +246,8 @@ export class FairQueue<T extends Client> {
    * returned false.
    */
   add(client: T, waitingBytes: number): void {
-    const { usage } = client
-    this.#ranks[usage.crowdTurns > 0 ? CROWD_RANK : this.#rankOf(client, waitingBytes)]!.push(
-      client,
-    )
-    usage.place = this.#nextPlace++
+    this.#ranks[this.#rankOf(client, waitingBytes)]!.push(client)
+    client.usage.place = this.#nextPlace++
     this.#length++
   }
 
@@ -261,6 +266,10 @@ export class FairQueue<T extends Client> {
   }
 
   #rankOf(client: T, waitingBytes: number): number {
+    if (client.usage.crowdTurns > 0) {
+      const areFew = this.#ranks[NEWCOMER_RANK]!.length < FEW_CLIENTS && waitingBytes < FEW_BYTES
+      return areFew ? NEWCOMER_RANK : CROWD_RANK
+    }
     const nowMs = this.#loop.monotonicMs()
     const runningMs = client === this.#running ? this.#costMs(client, nowMs) : 0
     const costMs = client.usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
