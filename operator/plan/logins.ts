@@ -34,7 +34,7 @@ export function loginsFinding(observed: Observed): Finding | undefined {
     ({ answer }) => (answer?.loginRevision ?? revision) < revision,
   )
   if (behind.length > 0) {
-    const text = `members may still accept deleted users and replaced passwords: ${namesOf(behind)}`
+    const text = `these members lack the last change of users, and still accept any deleted users or replaced passwords: ${namesOf(behind)}`
     return no(isOverdue(observed) ? 'LoginsOutdated' : 'Delivering', text)
   }
   // A member that doesn't answer matters only if it is ready. An unready member serves no clients,
