@@ -19,8 +19,8 @@ import { SessionCloser } from './session-closer.ts'
  */
 const CHECKS_PER_MARGIN = 4
 /**
- * One check expires at most this many sessions, and the next check then follows at once. Each expiry
- * is logged, so thousands of them at once would hold up the other clients.
+ * One check expires at most this many sessions, and the next check then follows at once. Each
+ * expiry is logged, so thousands of them at once would hold up the other clients.
  */
 const EXPIRED_AT_ONCE = 100
 

@@ -1,6 +1,7 @@
 /**
- * Spreads the end of many sessions, or of one with many ephemeral znodes, over time. One transaction
- * that deletes a million znodes would stop every member for seconds, and the followers would depose their leader.
+ * Spreads the end of many sessions, or of one with many ephemeral znodes, over time. One
+ * transaction that deletes a million znodes would stop every member for seconds, and the followers
+ * would depose their leader.
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
@@ -23,7 +24,8 @@ export const CLOSED_AT_ONCE_MAX = 5000
 const USUAL_PATH_BYTES = 256
 /**
  * The maximum number of sessions whose closeSession is in flight. Closing a session's connection is
- * slow, and all other clients would wait if thousands of these transactions were committed together.
+ * slow, and all other clients would wait if thousands of these transactions were committed
+ * together.
  */
 export const SESSIONS_AT_ONCE_MAX = 150
 const POLL_MS = 1
