@@ -106,9 +106,9 @@ const CROWD_RANK = 10
  */
 const CROWD_TURNS = 2
 /**
- * A few such connections aren't a crowd. They get this rank while fewer than `FEW_CLIENTS` wait in
- * it, unless they have sent much. Otherwise a client that reconnects to a saturated member would
- * wait behind every heavy client, and might give up its connection again.
+ * A few such connections aren't a crowd. In each `FADE_MS`, the first `FEW_CLIENTS` of them get
+ * this rank, unless they have sent much. Otherwise a client that reconnects to a saturated member
+ * would wait behind every heavy client, and might give up its connection again.
  */
 const NEWCOMER_RANK = 2
 const FEW_CLIENTS = 8
@@ -159,6 +159,9 @@ export class FairQueue<T extends Client> {
   readonly #ranks = Array.from({ length: CROWD_RANK + 1 }, () => new Ring<T>())
   #length = 0
   #nextPlace = 0
+  /** How many connections have asked for `NEWCOMER_RANK` in the period that ends at this time. */
+  #newcomers = 0
+  #newcomersUntilMs = 0
   /**
    * Keeps the balance between the two ways of choosing the next client. It is the time spent on
    * clients that were chosen for their rank, minus the time that they have earned
@@ -267,7 +270,11 @@ export class FairQueue<T extends Client> {
 
   #rankOf(client: T, waitingBytes: number): number {
     if (client.usage.crowdTurns > 0) {
-      const areFew = this.#ranks[NEWCOMER_RANK]!.length < FEW_CLIENTS && waitingBytes < FEW_BYTES
+      if (this.#beganMs >= this.#newcomersUntilMs) {
+        this.#newcomersUntilMs = this.#beganMs + FADE_MS
+        this.#newcomers = 0
+      }
+      const areFew = waitingBytes < FEW_BYTES && this.#newcomers++ < FEW_CLIENTS
       return areFew ? NEWCOMER_RANK : CROWD_RANK
     }
     const nowMs = this.#loop.monotonicMs()

@@ -192,7 +192,7 @@ test('a request is answered while thousands of closeSession requests are still b
     if (i === 20) client.ping()
   }
   assert.equal(client.replies.length, 1)
-  assert.ok(member.undelivered < 30, 'most of them wait for the end of the round')
+  assert.ok(member.undelivered < 10, 'most of them wait for the end of the round')
   member.finish()
   assert.equal(member.database.sessions.size, 1)
 })
