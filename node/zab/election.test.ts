@@ -409,7 +409,7 @@ test("a member votes for no candidate that it can't reach, unless it has to foll
   }
 })
 
-test('nobody waits for the vote of a failed leader that takes no part in the election', () => {
+test('a voter does not wait for a failed leader that takes no part in the election', () => {
   const { election, hear } = afterFailureOf(3)
   hear(2, voteFor(2))
   equal(election.decided?.leader, 2n)

@@ -31,7 +31,7 @@ const MISTAKES: readonly Mutant[] = [
     file: 'node/zab/heartbeat.ts',
     find: 'this.#isStuck ? { ...stated, stuck: 1 } : stated',
     replace: 'stated',
-    scene: 'a leader that hears nobody',
+    scene: 'a leader that hears no follower',
   },
   {
     name: 'a follower that hears its leader first takes itself for superseded',

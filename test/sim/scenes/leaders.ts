@@ -274,7 +274,7 @@ export const LEADERS: readonly Scene[] = [
   scene('2845, 1154, 1156: a deposed leader returns', deposedLeader),
   scene('a leader pauses and continues', frozenLeader),
   scene('a leader whose machine is gone', unreachableLeader, { settings: ['syncLimit=30'] }),
-  scene('a leader that hears nobody', deafLeader, { settings: ['syncLimit=30'] }),
+  scene('a leader that hears no follower', deafLeader, { settings: ['syncLimit=30'] }),
   scene('a follower whose packets are lost', silentFollower),
   scene('a follower that restarts again and again', flappingFollower),
   scene('3537: old votes arrive late', oldVotes),
