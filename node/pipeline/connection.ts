@@ -210,6 +210,11 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   doubt: { isAsked: boolean } | undefined = undefined
   readonly output: Output<Connection>
+  /**
+   * True once `SessionCloser` has made the client's closeSession wait. Later requests are ignored,
+   * because their replies would overtake its reply, with which the connection ends.
+   */
+  isClosePostponed = false
   /** Whether `drop` has been called. */
   isDropped = false
   /**

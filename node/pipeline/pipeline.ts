@@ -118,9 +118,10 @@ export interface Stages {
 export interface Closer {
   /**
    * Ends a session by calling the callback `close`, which proposes the closeSession. If the session
-   * has many ephemeral znodes, most of them are first deleted in batches.
+   * has many ephemeral znodes, most of them are first deleted in batches. Returns false if the
+   * session has to wait.
    */
-  close(id: SessionId, close: () => void): void
+  close(id: SessionId, close: () => void): boolean
 }
 
 /** Information about the member's previous role, which is needed when the role changes. */

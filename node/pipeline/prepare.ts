@@ -137,7 +137,9 @@ function proposeClose(
     open?.waiting.push(request)
   }
   if (pipeline.closer === undefined) close()
-  else pipeline.closer.close(requester.sessionId, close)
+  else if (!pipeline.closer.close(requester.sessionId, close) && connection !== undefined) {
+    connection.isClosePostponed = true
+  }
 }
 
 /**

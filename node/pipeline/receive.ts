@@ -49,6 +49,8 @@ export function onFrame(
   // Don't record the xids of pings and other special requests, so that the statistics keep showing
   // the last real request.
   if (xid >= 0) stats.lastCxid = xid
+  // Clients accept the reply to a ping at any time, and need it while a large session is closed.
+  if (connection.isClosePostponed && type !== OpCode.ping) return true
   return admit(pipeline, connection, xid, type)
 }
 

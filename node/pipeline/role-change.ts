@@ -240,7 +240,7 @@ function askAgain(pipeline: Pipeline, connection: Connection): void {
     requests.push(next)
   }
   for (const request of requests) {
-    if (!connection.isOpen) return
+    if (!connection.isOpen || connection.isClosePostponed) return
     if (request.waits === 'commit') failInvariant('a proposal is not asked again')
     if (request.waits === 'answer') answerInTurn(pipeline, connection, request.xid, request.err)
     else executeFrame(pipeline, connection, request.bytes)

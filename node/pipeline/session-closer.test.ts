@@ -165,3 +165,21 @@ test('a read does not wait for its turn while the closeSession behind it is put 
     [1, 2, 3, 4, 5],
   )
 })
+
+for (const where of ['the leader', 'a learner', 'a learner that becomes the leader']) {
+  test(`on ${where}, no reply overtakes that of a closeSession that is put off`, () => {
+    const ensemble = new TestEnsemble(1)
+    for (const member of ensemble.members) lead(member)
+    const at = where === 'the leader' ? 0 : 1
+    const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 2 }, () => owner(ensemble, at, 1))
+    for (const client of clients) {
+      client.ask(OpCode.closeSession)
+      client.read(OpCode.exists, '/')
+      client.create('/late')
+    }
+    if (where.includes('becomes')) ensemble.handOver(at)
+    ensemble.settle()
+    finish(ensemble)
+    for (const { replies } of clients) assert.equal(replies.map(({ xid }) => xid).join(), '1,2')
+  })
+}

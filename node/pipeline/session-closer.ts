@@ -66,15 +66,17 @@ export class SessionCloser implements Closer {
     this.#timers = timers
   }
 
-  close(id: SessionId, close: () => void): void {
+  close(id: SessionId, close: () => void): boolean {
     // Ignore a second request to close a session that is already queued. The connection that sent
     // that request is closed anyway when the session ends.
-    if (this.#queued.has(id) || this.#closeAtOnce(id, close)) return
+    if (this.#queued.has(id)) return false
+    if (this.#closeAtOnce(id, close)) return true
     this.#queued.add(id)
     const session = this.#pipeline.sessions.global.get(id)
     if (session !== undefined) session.isClosing = true
     this.#queue.push({ id, close, isRecorded: false })
     this.#alarm ??= this.#timers.after(POLL_MS, this.#step)
+    return false
   }
 
   /**
