@@ -158,7 +158,7 @@ export function serveClient(
     socket.destroy()
     return false
   }
-  socket.on('data', (chunk: Buffer) => {
+  transport.read(chunk => {
     pipeline.receive(connection, chunk)
     countRead(chunk.length)
   })

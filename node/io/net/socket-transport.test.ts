@@ -1,6 +1,7 @@
 import { equal, ok } from 'node:assert/strict'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { type TestContext, test } from 'node:test'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 import { SocketTransport, TLS_WRITE_MAX_BYTES } from './socket-transport.ts'
@@ -118,3 +119,22 @@ for (const isEnded of [false, true]) {
     ok(isEnded || write.mock.calls.every(call => call.arguments[0].length <= TLS_WRITE_MAX_BYTES))
   })
 }
+
+test('a socket that is paused after a full read reads no more, and loses or repeats nothing', async () => {
+  const stream = new Duplex({ read() {} })
+  const transport = new SocketTransport(stream)
+  const [full, small] = [stream.readableHighWaterMark, 100]
+  const chunks = [full, full, small, full].map((size, i) => Buffer.alloc(size, i))
+  const received: Buffer[] = []
+  transport.read(chunk => {
+    received.push(chunk)
+    transport.pause()
+    setImmediate(() => transport.resume())
+  })
+  await once(stream, 'resume')
+  equal(stream.push(chunks[0]), false, 'the stream wants no more')
+  equal(transport.unreadBytes(), 0)
+  for (const chunk of [...chunks.slice(1), null]) stream.push(chunk)
+  await once(stream, 'end')
+  ok(Buffer.concat(received).equals(Buffer.concat(chunks)))
+})

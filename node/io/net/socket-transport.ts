@@ -28,6 +28,7 @@ export class SocketTransport implements Transport {
   readonly #tcp: Socket | undefined
   #gathered: Buffer | undefined
   #gatheredBytes = 0
+  #putBackBytes = 0
   readonly #writeMaxBytes: number
   /**
    * The output that is being written slice by slice. We queue it here, because the socket would
@@ -46,6 +47,23 @@ export class SocketTransport implements Transport {
     socket.on('drain', () => {
       this.#passOn()
       this.#written()
+    })
+  }
+
+  /** Starts passing the socket's input to `receive`. */
+  read(receive: (chunk: Buffer) => void): void {
+    const socket = this.#socket
+    socket.on('data', (data: Buffer) => {
+      const chunk = this.#putBackBytes === 0 ? data : data.subarray(this.#putBackBytes)
+      this.#putBackBytes -= data.length - chunk.length
+      if (chunk.length === 0) return
+      receive(chunk)
+      // A paused socket keeps reading until its own buffer is full. When hundreds of clients flood
+      // the member, that doubles the time and memory for reading. So we fill the buffer with the
+      // chunk that we have just handled, and skip that chunk when it comes again.
+      if (chunk.length < socket.readableHighWaterMark || !socket.isPaused()) return
+      this.#putBackBytes = chunk.length
+      socket.unshift(chunk)
     })
   }
 
@@ -77,7 +95,7 @@ export class SocketTransport implements Transport {
   }
 
   unreadBytes(): number {
-    return this.#socket.readableLength
+    return this.#socket.readableLength - this.#putBackBytes
   }
 
   pause(): void {
