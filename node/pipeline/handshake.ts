@@ -83,7 +83,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
     const { limits } = pipeline
     // Only a new session is throttled. Re-attaching to an existing one never waits.
     if (limits.mustQueue()) {
-      limits.throttle(connection, { timeoutMs, receivedAtMs: connection.heardAtMs })
+      limits.throttle(connection, { timeoutMs, weight: 0, receivedAtMs: connection.heardAtMs })
     } else beginSession(pipeline, connection, timeoutMs)
     return isAttached(connection)
   }

@@ -15,7 +15,9 @@ import type { TxnBody } from '../../../lib/wire/records/txn.ts'
  * well enough.
  */
 export const UNWEIGHED_BYTES: number = 2 << 10
-const HEAVY_BYTES: number = 128 << 10
+/** Above this weight, a learner's writes also wait for its link (`FORWARDED_FULL_BYTES`). */
+export const LONG_WRITE_BYTES: number = 64 << 10
+export const HEAVY_BYTES: number = 128 << 10
 /**
  * The memory that each byte of a request needs after parsing. Each operation of a multi and each
  * ACL entry becomes several objects.

@@ -12,23 +12,11 @@ import type { PipelinePorts } from '../ports.ts'
 import type { ForwardedWrite, Waiting, WriteRequest } from '../request.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { ConnectionThrottle } from './connection-throttle.ts'
-import { Lanes, UNWEIGHED_BYTES } from './lanes.ts'
+import { Lanes, LONG_WRITE_BYTES, UNWEIGHED_BYTES } from './lanes.ts'
 import { SessionLimits } from './session-limits.ts'
+import { type ThrottledRequest, ThrottledRequests } from './throttled.ts'
 import { isUnread } from './unread-replies.ts'
 import { WritePace } from './write-pace.ts'
-
-/**
- * A request that must wait because too much is already in flight (see `Limits.mustWait`). A
- * connection has at most one such request.
- */
-export type ThrottledRequest =
-  /**
-   * A request, with the bytes of its whole frame. `weight` is the estimated memory use of a write
-   * (`writeWeight`), or 0 for a read.
-   */
-  | { readonly bytes: Uint8Array; readonly weight: number; readonly receivedAtMs: number }
-  /** A request for a new session, whose timeout is already negotiated. */
-  | { readonly timeoutMs: number; readonly receivedAtMs: number }
 
 /**
  * When a learner has this many bytes of writes in flight to its leader, further writes that are
@@ -37,7 +25,6 @@ export type ThrottledRequest =
  * for too long.
  */
 export const FORWARDED_FULL_BYTES: number = 4 << 20
-const LONG_WRITE_BYTES: number = 64 << 10
 /**
  * How long a write that was forwarded to the leader keeps counting towards the memory limit after
  * its connection has closed. It normally stops counting when it is committed. But a write can be
@@ -89,8 +76,7 @@ export class Limits {
    * the ensemble's current configuration.
    */
   outstandingLimit: number
-  /** The requests that the throttle has put on hold, oldest first. */
-  readonly throttled: Map<Connection, ThrottledRequest> = new Map()
+  readonly throttled: ThrottledRequests = new ThrottledRequests()
   /** The connections from which no more requests are accepted for now. */
   readonly heldBack: Set<Connection> = new Set()
   /**
@@ -255,7 +241,7 @@ export class Limits {
   /** Makes a request wait, and with it everything that its connection sends later. */
   throttle(connection: Connection, request: ThrottledRequest): void {
     if ('bytes' in request) this.beginLarge(request, request.bytes.length)
-    this.throttled.set(connection, request)
+    this.throttled.add(connection, request)
     this.mayTakeThrottled = true
     this.#metrics.request_throttle_wait_count.value++
     this.hold(connection)

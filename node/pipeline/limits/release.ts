@@ -12,7 +12,7 @@ import { Pause } from '../pause.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { executeFrame } from '../receive.ts'
 import { answerInTurn } from '../replies.ts'
-import type { ThrottledRequest } from './limits.ts'
+import type { ThrottledRequest } from './throttled.ts'
 
 /**
  * Does the connection's pending work until the connection is blocked or has to yield to others. At
@@ -72,10 +72,12 @@ function releaseThrottled(pipeline: Pipeline): void {
   const { limits } = pipeline
   const taken: Connection[] = []
   limits.mayTakeThrottled = false
-  for (const [connection, request] of limits.throttled) {
-    if (limits.isFull) break
-    if (connection.isPausedFor(Pause.noRole)) continue
-    if ('bytes' in request && limits.isLaneFull(request.weight)) continue
+  while (limits.throttled.size > 0 && !limits.isFull) {
+    const next = limits.throttled.next(
+      each => !each.connection.isPausedFor(Pause.noRole) && !limits.isLaneFull(each.request.weight),
+    )
+    if (next === undefined) break
+    const { connection, request } = next
     if (taken.length > 0 && connection.yieldIfBusy()) break
     limits.unthrottle(connection)
     proceed(pipeline, connection, request)
