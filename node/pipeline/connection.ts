@@ -16,7 +16,7 @@ import type { AnyPath } from '../tree/encoded-path.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
-import { type FairQueue, Usage } from './fair-queue.ts'
+import type { FairQueue } from './fair-queue.ts'
 import { ReadAhead } from './limits/read-ahead.ts'
 import type { Holder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
@@ -26,6 +26,7 @@ import { Pause } from './pause.ts'
 import type { Waiting } from './request.ts'
 import type { Traffic } from './traffic.ts'
 import type { TurnTime } from './turn.ts'
+import { Usage } from './usage.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BREAK_MAX_MS, FairQueue, SLICE_MS, Usage } from './fair-queue.ts'
+import { BREAK_MAX_MS, FairQueue, SLICE_MS } from './fair-queue.ts'
 import { TestLoop } from './testing/loop.ts'
+import { Usage } from './usage.ts'
 
 interface Client {
   readonly name: string
@@ -123,20 +124,34 @@ test('a pause of the process does not cost the client that was running its rank'
   assert.ok(loop.waitOf(light) <= SLICE_MS + 1)
 })
 
-test('a client waits with the others while it is part of a crowd, or if it sends much', () => {
+test('a new client overtakes heavy ones, but a client that sends much does not', () => {
   const loop = new Loop()
   loop.addReaders(100)
   loop.run(2000)
-  const newcomer = (name: string): Client => ({ ...loop.client(name, 0.015), usage: new Usage() })
-  assert.ok(loop.waitOf(newcomer('alone')) <= SLICE_MS + 1)
-  const watcher = newcomer('watcher')
-  const isLate = (): boolean => {
-    for (let i = 0; i < 20; i++) loop.ask(newcomer('other'))
-    return loop.waitOf(watcher) > 50
-  }
-  assert.deepEqual([isLate(), isLate(), isLate()], [true, true, false])
+  assert.ok(loop.waitOf({ ...loop.client('new', 0.015), usage: new Usage() }) <= SLICE_MS + 1)
   assert.ok(loop.waitOf(loop.client('cache', 0.015), 1 << 20) > 50)
 })
+
+for (const [crowd, crowdTurns, everyMs] of [
+  ['new or notified clients', 2, 300],
+  ['idle clients that have used even less time', 0, 10],
+] as const) {
+  test(`a client with steady small reads overtakes thousands of ${crowd}`, () => {
+    const loop = new Loop()
+    const steady = loop.client('steady', 0.015)
+    for (let i = 0; i < 50; i++) {
+      loop.waitOf(steady)
+      loop.round()
+      loop.spentMs += everyMs
+    }
+    for (let i = 0; i < 5000; i++) {
+      const other = loop.client('other', 0.015)
+      other.usage.crowdTurns = crowdTurns
+      loop.ask(other)
+    }
+    assert.ok(loop.waitOf(steady) <= SLICE_MS + 0.1)
+  })
+}
 
 test('clients that overtake get only a fifth of the time, however many they are', () => {
   const loop = new Loop()

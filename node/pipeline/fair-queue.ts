@@ -1,138 +1,41 @@
 /**
  * Decides whose work runs next on a busy member (docs/internals/pipeline.md "Sharing the thread").
  *
- * Connections with work wait in one queue, and each gets a short turn. Most of the time goes to the
- * connection that has waited longest, so that no connection waits forever. The rest goes to
- * the connection that has used the least time lately, so that a client with few requests hardly
- * notices the others. In this file, "turn" always means a connection's turn in this queue, and not
- * `Pipeline.turn`.
+ * Connections with work wait in one queue, and are served in periods called slices. Each gets a
+ * short turn, in order of arrival, so that no connection waits forever. Only at the start of a
+ * slice may connections overtake, so that a client with few requests hardly notices the others.
+ * In this file, "turn" always means a connection's turn in this queue, and not `Pipeline.turn`.
  *
- * New connections need many rounds of the event loop: libuv accepts only one connection per port in
- * each round, and every step of a handshake needs another round. So the queue alternates between
- * "slices", in which it serves clients, and "breaks", in which the event loop runs quickly to
- * accept connections.
+ * In the break between two slices, the event loop reads the sockets, serves the other members and
+ * accepts new connections.
  */
 import type { EventLoop } from '../../lib/base/ports.ts'
 import { Ring } from '../../lib/base/ring.ts'
+import { GROUP_COSTS, type Usage } from './usage.ts'
 
 /**
- * The length of a slice, which is the time for which clients are served before the event loop
- * continues. Each round of the event loop has a fixed cost, including one write to the transaction
- * log. A slice is long enough to make that cost negligible.
+ * The usual length of a slice. Each round of the event loop has a fixed cost, including one write
+ * to the transaction log. A slice is long enough to make that cost negligible.
  */
 export const SLICE_MS = 5
 /**
- * The minimum length of a turn, which is the time that one connection is served for. The waiting
- * connections share each slice (`SLICE_MS`), so more connections mean shorter turns. With turns
- * below this minimum, most of the time would go to system calls.
+ * How long connections may overtake at a time. A client with few requests needs very little of it.
+ * More time would only go to clients that loop over small requests, and delay all others.
  */
-export const TURN_MIN_MS = 0.25
+const OVERTAKING_MS = 1
+/** During a break, a group may overtake only if it has less work than this (see `workOf`). */
+const LITTLE_WORK = 256
 /**
- * The time for connections that overtake, as a fraction of the time for those that have waited
- * longest. A client with few requests needs very little of it. A larger share would only go to
- * clients that loop over small requests, and would lengthen the silence of all others.
- */
-const OVERTAKING_PER_ORDER: number = 1 / 4
-/**
- * Connected clients are served in periods called slices, and new connections are accepted in the
- * breaks between them. This is the length of a slice, as a fraction of the length of the break
- * before it. So while new connections are waiting, connected clients get a quarter of the time.
+ * While new connections are waiting, a break gets this many times the CPU time of a slice. A break
+ * then spans many rounds of the event loop, because libuv accepts one connection in each round.
  *
  * New connections get the larger share because waiting harms them more. A connected client is
  * merely slowed down. A client in the listen backlog may lose its session, and a health probe that
  * is queued behind it may time out.
  */
-const SLICE_PER_BREAK: number = 1 / 3
-/**
- * The maximum length of a slice. A slice grows with the length of the break before it. Without a
- * limit, new connections could wait too long for the next break, in which they are accepted.
- */
-const SLICE_MAX_MS = 500
-/**
- * A break between two slices ends when no new connection is waiting. It also ends when it reaches
- * one of these limits on CPU time and on elapsed time.
- */
-const BREAK_MAX_CPU_MS = 15
+const BREAK_PER_SLICE = 3
+/** The time limit for a break, and for the longer slice that follows a long break. */
 export const BREAK_MAX_MS = 250
-/**
- * Raises the CPU limit of a break whose first round of the event loop was long. After that round,
- * the break may use this fraction of the round's CPU time, if that is more than `BREAK_MAX_CPU_MS`.
- * Otherwise only a few new connections would be accepted after a long first round.
- */
-const BREAK_PER_FIRST_ROUND: number = 1 / 4
-/**
- * How long connected clients are still served during each break, which is the period in which new
- * connections are accepted. Without this time, a reconnect storm would block connected clients for
- * the whole break.
- */
-const SERVED_PER_BREAK_MS = 1
-
-/**
- * A connection's recorded usage decays exponentially, and falls to about a third within this
- * period. The decay must be fast. Otherwise a client with a low request rate would pile up usage
- * over time, and would rank behind a client that has just begun to flood the member.
- */
-const FADE_MS = 200
-/**
- * The fixed time that a connection is charged for the system calls of one turn. We don't measure
- * those calls. During a call that sends data, the kernel may switch to the process that receives
- * it, and the measurement would then include that process's time.
- */
-const SYSTEM_CALLS_MS = 0.05
-/**
- * The maximum time that a client is charged for each byte that was handled in its turn. If a turn
- * takes longer, we assume that a garbage collection or a pause of the process is the cause. That
- * isn't the client's fault, so it must not lower the client's priority.
- */
-const CHARGED_MAX_MS_PER_BYTE = 0.0002
-/**
- * A connection's rank depends on how much time it has used. Each byte of its waiting requests adds
- * this much to that time. Otherwise a client that has just started to flood the member would get
- * the best rank, because it has used no time yet.
- */
-const MS_PER_WAITING_BYTE = 0.00003
-/**
- * Waiting connections are ranked by how much of the thread's time they have used recently. A
- * connection that has used less than this gets the best rank, 0. The threshold doubles with each
- * further rank.
- */
-const FIRST_RANK_MS = 0.032
-const CROWD_RANK = 10
-/**
- * Thousands of clients may send small requests at once, after a notification to all of them or in a
- * reconnect storm. They have used little time, so they would all be served ahead of other clients.
- * To prevent that, a connection that is new or was just notified gets the worst rank (`CROWD_RANK`)
- * for this many turns.
- */
-const CROWD_TURNS = 2
-/**
- * A few such connections aren't a crowd. In each `FADE_MS`, the first `FEW_CLIENTS` of them get
- * this rank, unless they have sent much. Otherwise a client that reconnects to a saturated member
- * would wait behind every heavy client, and might give up its connection again.
- */
-const NEWCOMER_RANK = 2
-const FEW_CLIENTS = 8
-const FEW_BYTES = 2048
-
-/** What the queue knows about one connection. */
-export class Usage {
-  usedMs = 0
-  usedAtMs = 0
-  crowdTurns: number = CROWD_TURNS
-  /**
-   * The connection's position in the order of arrival. A connection that joined the queue earlier
-   * has a lower number.
-   */
-  place = 0
-
-  joinCrowd(): void {
-    this.crowdTurns = CROWD_TURNS
-  }
-
-  fadedMs(nowMs: number): number {
-    return this.usedMs * Math.exp((this.usedAtMs - nowMs) / FADE_MS)
-  }
-}
 
 interface Client {
   readonly usage: Usage
@@ -155,36 +58,24 @@ export const TIMELESS_LOOP: EventLoop = {
 export class FairQueue<T extends Client> {
   readonly #loop: EventLoop
   readonly #serve: (client: T) => void
-  /** One queue of waiting clients for each rank. Within a rank, clients are in order of arrival. */
-  readonly #ranks = Array.from({ length: CROWD_RANK + 1 }, () => new Ring<T>())
+  /** The waiting clients, grouped by their usage. Each group is in order of arrival. */
+  readonly #groups = GROUP_COSTS.map(() => new Ring<T>())
   #length = 0
   #nextPlace = 0
-  /** How many connections have asked for `NEWCOMER_RANK` in the period that ends at this time. */
-  #newcomers = 0
-  #newcomersUntilMs = 0
-  /**
-   * Keeps the balance between the two ways of choosing the next client. It is the time spent on
-   * clients that were chosen for their rank, minus the time that they have earned
-   * (`OVERTAKING_PER_ORDER`). While it is positive, the client that has waited longest goes next.
-   */
-  #overtakingMs = 0
-  /** The client that is being served now. `#beganMs` is the time at which its turn began. */
+  /** The client that is being served now, and the time and bytes up to which it was charged. */
   #running: T | undefined = undefined
   #beganMs = 0
   #beganBytes = 0
   #turnEndMs = 0
   /** When the first input of this round of the event loop was read. */
   #readFromMs: number | undefined = undefined
-  /** When `serveBetweenReads` next serves clients in this round. */
-  #betweenReadsAtMs: number | undefined = undefined
+  #overtakeAtMs = 0
   /** Whenever the state isn't `idle`, a call of `#endRound` is scheduled. */
   #state: 'idle' | 'slice' | 'break' = 'idle'
   #sliceEndMs = 0
   #breakBeganCpuMs = 0
-  #breakEndCpuMs = 0
-  #breakEndMs = 0
-  #breakRounds = 0
-  #breakLeftMs = 0
+  /** The limits of a break that is being prolonged for new connections. */
+  #breakEnd: { readonly cpuMs: number; readonly atMs: number } | undefined = undefined
   #acceptedCount = 0
 
   /** The callback `serve` must do a client's work for one turn, and then call `end`. */
@@ -228,20 +119,15 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Stops measuring the time spent on the current client, and adds that time to the client's usage.
-   * The measurement began at `begin`, or at the start of the client's turn. The measured time is
-   * capped (`CHARGED_MAX_MS_PER_BYTE`), and a fixed cost for system calls is added. Call this
-   * before the client's output is sent.
+   * Charges the current client for the time since `begin`, or since the start of its turn. Call
+   * this before the client's output is sent.
    */
   end(hasWorked: boolean): void {
-    const client = this.#running!
-    const { usage } = client
+    const client = this.#running
     this.#running = undefined
-    if (!hasWorked) return
-    const nowMs = this.#loop.monotonicMs()
-    usage.usedMs = usage.fadedMs(nowMs) + this.#costMs(client, nowMs) + SYSTEM_CALLS_MS
-    usage.usedAtMs = nowMs
-    if (usage.crowdTurns > 0) usage.crowdTurns--
+    if (client === undefined || !hasWorked) return
+    const bytes = client.handledBytes - this.#beganBytes
+    client.usage.charge(this.#beganMs, this.#loop.monotonicMs(), bytes)
   }
 
   /**
@@ -249,38 +135,20 @@ export class FairQueue<T extends Client> {
    * returned false.
    */
   add(client: T, waitingBytes: number): void {
-    this.#ranks[this.#rankOf(client, waitingBytes)]!.push(client)
+    if (client === this.#running) this.end(client.handledBytes > this.#beganBytes)
+    this.#groups[client.usage.group(this.#loop.monotonicMs(), waitingBytes)]!.push(client)
     client.usage.place = this.#nextPlace++
     this.#length++
   }
 
   /**
-   * Call this after each read from a socket. One round of the event loop reads every socket that
-   * has input, which can be thousands. During such a round, this method serves the clients with the
-   * best ranks for a moment after every `SLICE_MS`.
+   * Lets clients overtake after every `SLICE_MS` of a long break. Call this after each read from a
+   * socket, because one round of the event loop can read thousands of sockets.
    */
-  serveBetweenReads(): void {
+  overtakeIfDue(): void {
     if (this.#length === 0) return
-    this.#betweenReadsAtMs ??= this.#loop.monotonicMs() + SLICE_MS
-    if (this.#beganMs < this.#betweenReadsAtMs) return
-    this.#breakLeftMs = SERVED_PER_BREAK_MS
-    this.#serveInBreak()
-    this.#betweenReadsAtMs = this.#loop.monotonicMs() + SLICE_MS
-  }
-
-  #rankOf(client: T, waitingBytes: number): number {
-    if (client.usage.crowdTurns > 0) {
-      if (this.#beganMs >= this.#newcomersUntilMs) {
-        this.#newcomersUntilMs = this.#beganMs + FADE_MS
-        this.#newcomers = 0
-      }
-      const areFew = waitingBytes < FEW_BYTES && this.#newcomers++ < FEW_CLIENTS
-      return areFew ? NEWCOMER_RANK : CROWD_RANK
-    }
     const nowMs = this.#loop.monotonicMs()
-    const runningMs = client === this.#running ? this.#costMs(client, nowMs) : 0
-    const costMs = client.usage.fadedMs(nowMs) + runningMs + waitingBytes * MS_PER_WAITING_BYTE
-    return Math.min(CROWD_RANK - 1, 32 - Math.clz32(costMs / FIRST_RANK_MS))
+    if (nowMs >= this.#overtakeAtMs) this.#serveUntil(nowMs + OVERTAKING_MS, workOf, LITTLE_WORK)
   }
 
   #run(client: T, nowMs: number): void {
@@ -289,108 +157,99 @@ export class FairQueue<T extends Client> {
     this.#beganBytes = client.handledBytes
   }
 
-  #costMs({ handledBytes }: T, nowMs: number): number {
-    const bytes = Math.max(0, handledBytes - this.#beganBytes)
-    return Math.min(nowMs - this.#beganMs, bytes * CHARGED_MAX_MS_PER_BYTE)
-  }
-
-  #serveSlice(): void {
-    for (let nowMs = this.#loop.monotonicMs(); this.#length > 0 && nowMs < this.#sliceEndMs; ) {
-      const oldest = this.#oldestRank()
-      const rank = this.#overtakingMs > 0 ? oldest : this.#bestRank()
-      const tookMs = this.#serveFirst(
-        rank,
-        nowMs,
-        Math.max(TURN_MIN_MS, SLICE_MS / 2 / this.#length),
-      )
-      const overtakingMs =
-        this.#overtakingMs + (rank === oldest ? -tookMs * OVERTAKING_PER_ORDER : tookMs)
-      this.#overtakingMs = Math.max(-SLICE_MS / 2, overtakingMs)
-      nowMs += tookMs
-    }
-  }
-
-  #serveInBreak(): void {
-    while (this.#breakLeftMs > 0 && this.#length > this.#ranks[CROWD_RANK]!.length) {
-      this.#breakLeftMs -= this.#serveFirst(this.#bestRank(), this.#loop.monotonicMs(), TURN_MIN_MS)
-    }
-  }
-
   /**
-   * Serves the first client in the queue `rank` for one turn. Returns the time that the turn took.
+   * Gives one or more turns, each to the first client of the group with the lowest score. Only
+   * groups with a score below `limit` are served.
    */
-  #serveFirst(rank: Ring<T>, nowMs: number, turnMs: number): number {
-    this.#length--
-    this.#turnEndMs = nowMs + turnMs
-    const client = rank.shift()!
-    this.#run(client, nowMs)
-    this.#serve(client)
+  #serveUntil(endMs: number, scoreOf: Score, limit = Number.POSITIVE_INFINITY): void {
+    let nowMs = this.#loop.monotonicMs()
+    do {
+      const client = lowest(this.#groups, scoreOf, limit)?.shift()
+      if (client === undefined) break
+      // Short turns keep the wait in a long queue short, but spend more time on system calls. The
+      // square root is a compromise between the two.
+      this.#turnEndMs = nowMs + SLICE_MS / 2 / Math.sqrt(this.#length--)
+      this.#run(client, nowMs)
+      this.#serve(client)
+      nowMs = this.#loop.monotonicMs()
+    } while (nowMs < endMs)
     this.#turnEndMs = 0
-    return this.#loop.monotonicMs() - nowMs
-  }
-
-  #bestRank(): Ring<T> {
-    return this.#ranks.find(rank => rank.length > 0)!
-  }
-
-  #oldestRank(): Ring<T> {
-    let oldest = this.#ranks[0]!
-    let oldestPlace = Number.POSITIVE_INFINITY
-    for (const rank of this.#ranks) {
-      const first = rank.peek()
-      if (first === undefined || first.usage.place > oldestPlace) continue
-      oldest = rank
-      oldestPlace = first.usage.place
-    }
-    return oldest
+    this.#overtakeAtMs = nowMs + SLICE_MS
   }
 
   #beginSlice(nowMs: number, lengthMs: number): void {
     this.#state = 'slice'
     this.#sliceEndMs = nowMs + lengthMs
+    this.#overtakeAtMs = this.#sliceEndMs + SLICE_MS
+    this.#breakEnd = undefined
   }
 
-  /**
-   * Runs at the end of each round of the event loop, and serves the waiting clients. It also
-   * switches between slices, in which clients are served, and breaks, in which new connections are
-   * accepted. A slice or a break can span several rounds, as long as a new connection is accepted
-   * in each round.
-   */
+  /** Runs at the end of each round of the event loop, and switches between slices and breaks. */
   readonly #endRound = (): void => {
-    this.#readFromMs = this.#betweenReadsAtMs = undefined
-    const acceptedCount = this.#loop.acceptedCount()
-    const hasAccepted = acceptedCount !== this.#acceptedCount
-    this.#acceptedCount = acceptedCount
+    const loop = this.#loop
+    const hasAccepted = loop.acceptedCount() !== this.#acceptedCount
+    this.#acceptedCount = loop.acceptedCount()
+    this.#readFromMs = undefined
     if (!hasAccepted && this.#length === 0) {
       this.#state = 'idle'
       return
     }
     if (this.#state === 'break') this.#endBreakIfDue(hasAccepted)
-    if (this.#state === 'slice') this.#serveSlice()
-    if (this.#state === 'slice' && this.#loop.monotonicMs() >= this.#sliceEndMs) {
-      this.#state = 'break'
-      this.#breakBeganCpuMs = this.#loop.cpuMs()
-      this.#breakRounds = 0
-      this.#breakLeftMs = SERVED_PER_BREAK_MS
-    } else if (this.#state === 'break') this.#serveInBreak()
-    this.#loop.nextRound(this.#endRound)
+    if (this.#state === 'break') this.overtakeIfDue()
+    else this.#serveSlice()
+    loop.nextRound(this.#endRound)
+  }
+
+  #serveSlice(): void {
+    const nowMs = this.#loop.monotonicMs()
+    if (nowMs < this.#sliceEndMs) {
+      this.#serveUntil(nowMs + OVERTAKING_MS, workOf)
+      this.#serveUntil(this.#sliceEndMs, arrivalOf)
+    }
+    if (this.#loop.monotonicMs() < this.#sliceEndMs) return
+    this.#state = 'break'
+    this.#breakBeganCpuMs = this.#loop.cpuMs()
   }
 
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
+    if (!hasAccepted && this.#breakEnd === undefined) return this.#beginSlice(nowMs, SLICE_MS)
     const cpuMs = this.#loop.cpuMs()
-    // A break is the pause between two slices, in which new connections are accepted. Its time
-    // limits start only after its first round of the event loop. That round handles all input that
-    // arrived during the preceding slice, so it could use up the whole break by itself.
-    if (this.#breakRounds++ === 0) {
-      this.#breakEndMs = nowMs + BREAK_MAX_MS
-      const firstRoundMs = cpuMs - this.#breakBeganCpuMs
-      this.#breakEndCpuMs = cpuMs + Math.max(BREAK_MAX_CPU_MS, firstRoundMs * BREAK_PER_FIRST_ROUND)
+    const earnedMs = (cpuMs - this.#breakBeganCpuMs) / BREAK_PER_SLICE
+    if (this.#breakEnd === undefined) this.#overtakeAtMs = nowMs
+    // The limits start only after the break's first round, and grow with it. That round handles all
+    // input that arrived during the slice, so it could use up the whole break by itself.
+    this.#breakEnd ??= {
+      cpuMs: cpuMs + Math.max(BREAK_PER_SLICE * (SLICE_MS + OVERTAKING_MS), earnedMs),
+      atMs: nowMs + BREAK_MAX_MS,
     }
-    if (hasAccepted && cpuMs < this.#breakEndCpuMs && nowMs < this.#breakEndMs) return
-    // No socket is read during a slice, so keep it short unless new connections took the time.
-    const hasHadAccepts = hasAccepted || this.#breakRounds > 1
-    const earnedMs = hasHadAccepts ? (cpuMs - this.#breakBeganCpuMs) * SLICE_PER_BREAK : 0
-    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs, SLICE_MAX_MS)))
+    if (hasAccepted && cpuMs < this.#breakEnd.cpuMs && nowMs < this.#breakEnd.atMs) return
+    // Clients have had a part of their time already, by overtaking during the break.
+    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs - OVERTAKING_MS, BREAK_MAX_MS)))
   }
+}
+
+type Score = (group: Ring<Client>, index: number) => number
+
+/**
+ * Estimates the time that a whole group needs. So a client overtakes both a few heavy clients and
+ * thousands of light ones that act at the same moment.
+ */
+const workOf: Score = (group, index) => group.length * GROUP_COSTS[index]!
+const arrivalOf: Score = group => group.peek()!.usage.place
+
+/** Returns the group with the lowest score below `limit`, among those that aren't empty. */
+function lowest<T extends Client>(
+  groups: readonly Ring<T>[],
+  scoreOf: Score,
+  limit: number,
+): Ring<T> | undefined {
+  let best: Ring<T> | undefined
+  for (let i = 0, bestScore = limit; i < groups.length; i++) {
+    const score = groups[i]!.length === 0 ? limit : scoreOf(groups[i]!, i)
+    if (score >= bestScore) continue
+    best = groups[i]
+    bestScore = score
+  }
+  return best
 }

@@ -348,7 +348,7 @@ export class Pipeline implements ConnectionOwner {
     } finally {
       this.#endTurn()
     }
-    queue.serveBetweenReads()
+    queue.overtakeIfDue()
   }
 
   /** Called when the operating system has accepted the pending output of this connection. */

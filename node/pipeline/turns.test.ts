@@ -66,9 +66,11 @@ test('slow reads take turns, and a short request overtakes them', () => {
   while (counts(others).includes(0)) member.loop.endRound()
   const before = total(others)
   assert.ok(before <= 11, `${before} replies`)
+  const served: unknown[] = []
+  member.pipeline.onFlushed = connection => served.push(connection)
   client.ping()
   member.loop.endRound()
-  assert.deepEqual([client.replies.length, total(others)], [2, before])
+  assert.deepEqual([client.replies.length, served.indexOf(client.connection)], [2, 0])
   assertAnswered(member, others, 3)
 })
 

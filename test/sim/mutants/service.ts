@@ -116,8 +116,8 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'clients that have used less time always overtake',
     file: 'node/pipeline/fair-queue.ts',
-    find: 'this.#overtakingMs > 0 ? oldest : this.#bestRank()',
-    replace: 'this.#bestRank()',
+    find: 'this.#serveUntil(this.#sliceEndMs, arrivalOf)',
+    replace: 'this.#serveUntil(this.#sliceEndMs, (_group, index) => index)',
     scene: 'heavy clients saturate a member',
   },
   {

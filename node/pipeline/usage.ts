@@ -1,0 +1,65 @@
+/** Measures how much time a connection has used lately, which decides its group in `FairQueue`. */
+
+/**
+ * Usage decays exponentially, and falls to about a third within this period. The decay must be
+ * fast. Otherwise a client with a low request rate would pile up usage over time, and would rank
+ * behind a client that has just begun to flood the member.
+ */
+const FADE_MS = 200
+/**
+ * The fixed charge for the system calls of one turn. We don't measure those calls, because the
+ * kernel may run the receiving process during a send.
+ */
+const SYSTEM_CALLS_MS = 0.05
+/**
+ * The maximum charge for each byte that was handled in a turn. If a turn takes longer, we assume
+ * that a garbage collection or a pause of the process is the cause, which isn't the client's fault.
+ */
+const CHARGED_MAX_MS_PER_BYTE = 0.0002
+/** Waiting requests count as usage, because a client that begins to flood has used no time yet. */
+const MS_PER_WAITING_BYTE = 0.00003
+/** A usage below this limit means group 0. The limit doubles with each group. */
+const FIRST_GROUP_MS = 0.032
+/**
+ * Thousands of clients may connect, leave or react to a notification at once. Their usage can't
+ * tell them from other light clients, so they get a group of their own for `CROWD_TURNS`.
+ */
+const CROWD_GROUP = 10
+const CROWD_TURNS = 2
+
+/**
+ * The relative cost of a connection in each group. The heaviest connections never overtake, and for
+ * a crowd we assume a medium cost.
+ */
+export const GROUP_COSTS: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, Infinity, 32]
+
+export class Usage {
+  crowdTurns: number = CROWD_TURNS
+  /** The connection's position in the queue's order of arrival. */
+  place = 0
+  #usedMs = 0
+  #usedAtMs = 0
+
+  joinCrowd(): void {
+    this.crowdTurns = CROWD_TURNS
+  }
+
+  /** Records a turn, in which `bytes` of requests and output were handled. */
+  charge(beganMs: number, nowMs: number, bytes: number): void {
+    const costMs = Math.min(nowMs - beganMs, Math.max(0, bytes) * CHARGED_MAX_MS_PER_BYTE)
+    this.#usedMs = this.#fadedMs(nowMs) + costMs + SYSTEM_CALLS_MS
+    this.#usedAtMs = nowMs
+    if (this.crowdTurns > 0) this.crowdTurns--
+  }
+
+  /** Returns an index into `GROUP_COSTS`. */
+  group(nowMs: number, waitingBytes: number): number {
+    if (this.crowdTurns > 0) return CROWD_GROUP
+    const costMs = this.#fadedMs(nowMs) + waitingBytes * MS_PER_WAITING_BYTE
+    return Math.min(CROWD_GROUP - 1, 32 - Math.clz32(costMs / FIRST_GROUP_MS))
+  }
+
+  #fadedMs(nowMs: number): number {
+    return this.#usedMs * Math.exp((this.#usedAtMs - nowMs) / FADE_MS)
+  }
+}
