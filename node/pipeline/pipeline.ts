@@ -252,7 +252,8 @@ export class Pipeline implements ConnectionOwner {
     this.gate = new SendGate(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
-    this.limits = new Limits(config, ports, this.memory, metrics, () => this.turn(() => {}))
+    const onFreed = (): void => this.turn(() => {})
+    this.limits = new Limits(config, ports, this.memory, this.queue, metrics, onFreed)
     this.ranking = new Ranking(ports)
     this.whereabouts = new Whereabouts({
       me: config.quorum?.serverId ?? 0,

@@ -105,6 +105,26 @@ test('slow reads behind writes take turns as well, whatever the limit is', () =>
   }
 })
 
+test('on a busy member, slow reads between two writes take turns too', () => {
+  const { member, clients } = timed(20, 0)
+  const write = (client: TestClient) => client.create('/n-', null, 2)
+  member.useUpSlice()
+  for (const client of clients) for (const ask of [write, list, write]) ask(client)
+  member.setCost(10)
+  member.settle()
+  assert.ok(clients.filter(({ replies }) => replies.length > 1).length <= 2)
+  assertAnswered(member, clients, 3)
+})
+
+test('a member with time to spare proposes the write behind a slow read at once', () => {
+  const { member, client } = timed(1, 0)
+  for (let i = 0; i < 5; i++) {
+    client.create('/n-', null, 2)
+    list(client)
+  }
+  assert.equal(member.undelivered, 5)
+})
+
 test('slow multis take turns, also after they were throttled, and later requests wait', () => {
   for (const config of [{}, { request_throttle_max_requests: 2 }]) {
     const { member, clients } = timed(6, 10, config)

@@ -45,6 +45,12 @@ export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
  */
 export const WEIGHT_MAX: number = 8 << 20
 const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
+/**
+ * Replaces `WEIGHT_MAX` while other connections wait in the `FairQueue`, so that no write is taken
+ * behind an expensive read. A read between two writes can't wait for a turn, because it must not
+ * see the second write. Hundreds of such reads would all run when the writes are committed.
+ */
+const BUSY_WEIGHT_MAX: number = LONG_READ_WEIGHT - 1
 
 /** When the leader has refused a write, a learner stops forwarding writes for this long. */
 const ASKED_AGAIN_MS = 1000
@@ -99,6 +105,7 @@ export class Limits {
   readonly #largeAboveBytes: number
   readonly #largeMaxBytes: number
   readonly #memory: MemoryBudget
+  readonly #queue: { readonly length: number }
   /**
    * The estimated memory use of each write that was forwarded to the leader, and whose client
    * connection has since ended. Until such a write is committed, it still counts towards the memory
@@ -112,6 +119,7 @@ export class Limits {
     { limits, throttle }: Config,
     { clock, log, random, timers }: PipelinePorts,
     memory: MemoryBudget,
+    queue: { readonly length: number },
     metrics: Metrics,
     onFreed: () => void,
   ) {
@@ -123,6 +131,7 @@ export class Limits {
     this.#throttleMax = limitOf(throttle.requests.max)
     this.#largeAboveBytes = limitOf(throttle.largeRequests.thresholdBytes)
     this.#memory = memory
+    this.#queue = queue
     this.#largeMaxBytes = throttle.largeRequests.maxBytes
     this.connections = new ConnectionLimits(limits, memory, metrics, { clock, log })
     this.connectRequests = new ConnectionThrottle(throttle.connections, random, clock.monotonicMs())
@@ -321,7 +330,8 @@ export class Limits {
     // request is a write or sync in progress. Writes and syncs complete even while the connection
     // is paused. Any other request is answered only after the connection resumes, so the pause
     // would never end.
-    if (connection.weight > WEIGHT_MAX && waitsForMember(waiting.peek())) return true
+    const weightMax = this.#queue.length > 0 ? BUSY_WEIGHT_MAX : WEIGHT_MAX
+    if (connection.weight > weightMax && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
     // If the member has more outstanding requests than globalOutstandingLimit allows, pause the
