@@ -383,10 +383,6 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   hangUp(): void {
     this.#isHungUp = true
-    // Give the connection the lowest priority in the `FairQueue`. The queue normally favours
-    // connections that have used little time, which includes idle ones. After a reconnect storm,
-    // many idle connections close at once, and would otherwise be handled before other clients'
-    // requests.
     this.usage.joinCrowd()
     if (!this.#cutter.isPaused && !this.yieldIfBusy()) this.close('the client closed its side')
   }

@@ -24,7 +24,7 @@ export const SLICE_MS = 5
  */
 const OVERTAKING_MS = 1
 /** During a break, a group may overtake only if it has less work than this (see `workOf`). */
-const LITTLE_WORK = 256
+const LITTLE_WORK = 128
 /**
  * While new connections are waiting, a break gets this many times the CPU time of a slice. A break
  * then spans many rounds of the event loop, because libuv accepts one connection in each round.
@@ -220,12 +220,11 @@ export class FairQueue<T extends Client> {
     // The limits start only after the break's first round, and grow with it. That round handles all
     // input that arrived during the slice, so it could use up the whole break by itself.
     this.#breakEnd ??= {
-      cpuMs: cpuMs + Math.max(BREAK_PER_SLICE * (SLICE_MS + OVERTAKING_MS), earnedMs),
+      cpuMs: cpuMs + Math.max(BREAK_PER_SLICE * SLICE_MS, earnedMs),
       atMs: nowMs + BREAK_MAX_MS,
     }
     if (hasAccepted && cpuMs < this.#breakEnd.cpuMs && nowMs < this.#breakEnd.atMs) return
-    // Clients have had a part of their time already, by overtaking during the break.
-    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs - OVERTAKING_MS, BREAK_MAX_MS)))
+    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs, BREAK_MAX_MS)))
   }
 }
 
