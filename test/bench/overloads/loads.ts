@@ -1,9 +1,9 @@
 /** The loads of `npm run bench -- overloads`. Each asks for more than one member can do. */
-import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { create, multi, times, value } from '../apps/requests.ts'
 import type { Session } from '../apps/session.ts'
 import type { Stage, Step } from '../apps/stage.ts'
-import { existsFrame, getFrame, setFrame } from '../load/frames.ts'
+import { addWatchFrame, existsFrame, type Frame, getFrame, setFrame } from '../load/frames.ts'
 
 /** Short enough that a client which is left waiting loses its session within a run. */
 export const TIMEOUT_MS = 6000
@@ -35,14 +35,18 @@ async function oneSession(stage: Stage): Promise<Session> {
   return (await stage.sessions(1, TIMEOUT_MS))[0]!
 }
 
-async function multiReads(stage: Stage): Promise<Running> {
+/** Creates the znodes, and returns a multiRead of all of them. */
+async function thousandZnodes(stage: Stage): Promise<{ paths: string[]; read: Frame }> {
   const paths = times(1000, i => `${stage.root}/${i}`)
+  await stage.write(paths.map(path => create(path, value(100))))
+  const reads = paths.map(path => getFrame(path))
+  return { paths, read: multi(reads, OpCode.multiRead) }
+}
+
+async function multiReads(stage: Stage): Promise<Running> {
+  const { paths, read } = await thousandZnodes(stage)
   const large = `${stage.root}/large`
-  await stage.write([...paths.map(path => create(path, value(100))), create(large, value(600_000))])
-  const read = multi(
-    paths.map(path => getFrame(path)),
-    OpCode.multiRead,
-  )
+  await stage.write([create(large, value(600_000))])
   const sessions = await stage.sessions(200, TIMEOUT_MS)
   const shared = await oneSession(stage)
   const requests = [setFrame(paths[0]!, value(100)), getFrame(large), existsFrame(large)]
@@ -86,6 +90,36 @@ async function watchers(stage: Stage): Promise<Running> {
   }
 }
 
+async function smallWrite(stage: Stage): Promise<Step> {
+  const write = setFrame(stage.root, value(100))
+  const writer = await oneSession(stage)
+  return () => writer.call(write)
+}
+
+async function readsBetweenWrites(stage: Stage): Promise<Running> {
+  const { paths, read } = await thousandZnodes(stage)
+  const write = setFrame(paths[0]!, value(100))
+  const requests = [write, read, write, read, write, read, write]
+  const sessions = await stage.sessions(200, TIMEOUT_MS)
+  return {
+    loops: sessions.map(each => () => Promise.all(requests.map(request => each.call(request)))),
+    timed: await smallWrite(stage),
+  }
+}
+
+async function events(stage: Stage): Promise<Running> {
+  const path = `${stage.root}/state`
+  await stage.write([create(path)])
+  const watch = addWatchFrame(path, AddWatchMode.persistent)
+  await Promise.all((await stage.sessions(1000)).map(session => session.call(watch)))
+  const write = setFrame(path, value(100))
+  const writers = await stage.sessions(10, TIMEOUT_MS)
+  return {
+    loops: writers.map(writer => () => writer.callMany(write, 100)),
+    timed: await smallWrite(stage),
+  }
+}
+
 export const OVERLOADS: readonly Overload[] = [
   {
     name: 'multi-reads',
@@ -110,5 +144,17 @@ export const OVERLOADS: readonly Overload[] = [
     title: '10,000 sessions watch one znode, and read it again when it changes',
     step: 'a change, until all have read it',
     setUp: watchers,
+  },
+  {
+    name: 'mixed',
+    title: '200 clients pipeline writes with multiReads of 1,000 znodes between them',
+    step: 'a small write',
+    setUp: readsBetweenWrites,
+  },
+  {
+    name: 'events',
+    title: '10 clients each pipeline 100 writes to a znode with 1,000 persistent watchers',
+    step: 'a small write',
+    setUp: events,
   },
 ]

@@ -34,6 +34,7 @@ export const HABITS: Readonly<Record<string, readonly Request[]>> = {
   scanner: [MULTI_READ, MULTI_READ, MULTI_READ, MULTI_READ],
   threads: [WRITE, LARGE_READ, MULTI_READ, SMALL_READ],
   writer: [WRITE, SMALL_READ, WRITE],
+  mixer: [WRITE, MULTI_READ, WRITE, MULTI_READ, WRITE],
   idle: [],
 }
 
