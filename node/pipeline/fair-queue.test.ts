@@ -153,6 +153,18 @@ for (const [crowd, crowdTurns, everyMs] of [
   })
 }
 
+test('a client with single requests overtakes pipelining ones that have used as much time', () => {
+  const loop = new Loop()
+  const steady = loop.client('steady', 0.002)
+  for (let i = 0; i < 50; i++) {
+    loop.waitOf(steady)
+    loop.round()
+    loop.spentMs += 20
+  }
+  for (let i = 0; i < 2000; i++) loop.ask(loop.client('other', 0.3), 2000 * (1 + (i % 20)))
+  assert.ok(loop.waitOf(steady) <= SLICE_MS + 0.3)
+})
+
 test('clients that overtake get only a fifth of the time, however many they are', () => {
   const loop = new Loop()
   loop.addReaders(20)

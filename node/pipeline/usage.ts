@@ -18,20 +18,24 @@ const SYSTEM_CALLS_MS = 0.05
 const CHARGED_MAX_MS_PER_BYTE = 0.0002
 /** Waiting requests count as usage, because a client that begins to flood has used no time yet. */
 const MS_PER_WAITING_BYTE = 0.00003
-/** A usage below this limit means group 0. The limit doubles with each group. */
-const FIRST_GROUP_MS = 0.032
+/** A usage below this limit means level 0. The limit doubles with each level. */
+const FIRST_LEVEL_MS = 0.032
+/** The relative cost of a connection at each level. The heaviest connections never overtake. */
+const LEVEL_COSTS = [1, 2, 4, 8, 16, 32, 64, 128, 256, Number.POSITIVE_INFINITY]
+/**
+ * Each level has a second group, for connections with more bytes than this in their last turn and
+ * their waiting requests. When hundreds of clients flood a member, each gets so little time that
+ * its usage looks like that of a light client.
+ */
+const BULK_BYTES = 1024
 /**
  * Thousands of clients may connect, leave or react to a notification at once. Their usage can't
- * tell them from other light clients, so they get a group of their own for `CROWD_TURNS`.
+ * tell them from other light clients, so they are in the last group for this many turns.
  */
-const CROWD_GROUP = 10
 const CROWD_TURNS = 2
+const CROWD_COST = 32
 
-/**
- * The relative cost of a connection in each group. The heaviest connections never overtake, and for
- * a crowd we assume a medium cost.
- */
-export const GROUP_COSTS: readonly number[] = [1, 2, 4, 8, 16, 32, 64, 128, 256, Infinity, 32]
+export const GROUP_COSTS: readonly number[] = [...LEVEL_COSTS, ...LEVEL_COSTS, CROWD_COST]
 
 export class Usage {
   crowdTurns: number = CROWD_TURNS
@@ -39,6 +43,7 @@ export class Usage {
   place = 0
   #usedMs = 0
   #usedAtMs = 0
+  #lastBytes = 0
 
   joinCrowd(): void {
     this.crowdTurns = CROWD_TURNS
@@ -49,14 +54,16 @@ export class Usage {
     const costMs = Math.min(nowMs - beganMs, Math.max(0, bytes) * CHARGED_MAX_MS_PER_BYTE)
     this.#usedMs = this.#fadedMs(nowMs) + costMs + SYSTEM_CALLS_MS
     this.#usedAtMs = nowMs
+    this.#lastBytes = bytes
     if (this.crowdTurns > 0) this.crowdTurns--
   }
 
   /** Returns an index into `GROUP_COSTS`. */
   group(nowMs: number, waitingBytes: number): number {
-    if (this.crowdTurns > 0) return CROWD_GROUP
+    if (this.crowdTurns > 0) return GROUP_COSTS.length - 1
     const costMs = this.#fadedMs(nowMs) + waitingBytes * MS_PER_WAITING_BYTE
-    return Math.min(CROWD_GROUP - 1, 32 - Math.clz32(costMs / FIRST_GROUP_MS))
+    const level = Math.min(LEVEL_COSTS.length - 1, 32 - Math.clz32(costMs / FIRST_LEVEL_MS))
+    return this.#lastBytes + waitingBytes > BULK_BYTES ? LEVEL_COSTS.length + level : level
   }
 
   #fadedMs(nowMs: number): number {
