@@ -834,10 +834,10 @@ spec:
                 type: boolean
               extraServices:
                 description: Additional client Services, for example to keep the Service
-                  name of an ensemble that you have replaced. If the Service already
-                  exists, the operator takes it over and keeps its addresses. For
-                  that, the Service must have the label `zkcluster.dev/cluster`, and
-                  no other controller may own it. A Service is deleted when you remove
+                  name of an ensemble that you have replaced. The operator takes over
+                  an existing Service if its label `zkcluster.dev/cluster` has the
+                  name of this ZkCluster, and no other controller owns it. Such a
+                  Service keeps its addresses. A Service is deleted when you remove
                   its entry or delete the ZkCluster.
                 items:
                   description: An additional Service in this namespace that routes
@@ -2949,9 +2949,9 @@ spec:
                 maxLength: 253
                 type: string
               load:
-                description: The current load, as `kubectl get` shows it. With autoscaling,
-                  it also shows the target, so `85%/60%` means a load of 85% and a
-                  target of 60%.
+                description: The utilization of the members that serve the clients,
+                  as `kubectl get` shows it. With autoscaling, it also shows the target,
+                  so `85%/60%` means a load of 85% and a target of 60%.
                 maxLength: 1024
                 type: string
               logSize:
@@ -4958,9 +4958,9 @@ spec:
                 minimum: 0
                 type: integer
               load:
-                description: The current load, as `kubectl get` shows it. With autoscaling,
-                  it also shows the target, so `85%/60%` means a load of 85% and a
-                  target of 60%.
+                description: The utilization of the members that serve the clients,
+                  as `kubectl get` shows it. With autoscaling, it also shows the target,
+                  so `85%/60%` means a load of 85% and a target of 60%.
                 maxLength: 1024
                 type: string
               observedGeneration:

@@ -34,7 +34,7 @@ export interface Transport {
   send(bytes: Uint8Array, length: number): boolean
   /**
    * Sends the parts in one write without copying them. Like `send`, it returns true if the bytes
-   * may be reused at once. If it returns false, the code that created the transport calls
+   * may be reused at once. If it returns false, the code that created the transport must call
    * `Pipeline.drained` after the parts have been sent. The method is called only while no output is
    * queued. A transport that has to copy anyway, such as TLS, doesn't implement it.
    */

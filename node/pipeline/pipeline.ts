@@ -479,8 +479,8 @@ export class Pipeline implements ConnectionOwner {
   /**
    * Restarts the timeout of each session whose requests are waiting to be executed by this member.
    * Otherwise the wait could make the session expire. Call this before checking sessions for
-   * expiry, and before reporting sessions to the leader. A session is skipped if it waits because
-   * its own client doesn't read the replies.
+   * expiry, and before reporting sessions to the leader. A session that waits because its own
+   * client doesn't read the replies can still expire.
    */
   keepWaitingSessions(): void {
     const { limits, queue } = this

@@ -318,8 +318,8 @@ export class DataTree extends Znodes {
 
   /**
    * Loads a znode from a snapshot and puts it under `parent`. `words` holds the znode's fields from
-   * `Field.czxid` to `Field.owner + 1`, as 32-bit words. An existing znode with the same path is
-   * overwritten.
+   * `Field.czxid` up to and including `Field.owner`, as 32-bit words. An existing znode with the
+   * same path is overwritten.
    */
   load(
     view: DataView,

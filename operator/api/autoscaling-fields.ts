@@ -87,7 +87,8 @@ const COUNT = { ...integer(0), required: true } as const
 export const LOAD: Field = {
   ...TEXT,
   description:
-    'The current load, as `kubectl get` shows it. With autoscaling, it also shows the ' +
+    'The utilization of the members that serve the clients, as `kubectl get` shows it. ' +
+    'With autoscaling, it also shows the ' +
     'target, so `85%/60%` means a load of 85% and a target of 60%.',
 }
 

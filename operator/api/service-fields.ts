@@ -175,9 +175,9 @@ export const EXTRA_SERVICES: Field = {
   maxItems: 16,
   description:
     'Additional client Services, for example to keep the Service name of an ensemble ' +
-    'that you have replaced. If the Service already exists, the operator takes it over ' +
-    'and keeps its addresses. For that, the Service must have the label ' +
-    '`zkcluster.dev/cluster`, and no other controller may own it. A Service is deleted ' +
+    'that you have replaced. The operator takes over an existing Service if its label ' +
+    '`zkcluster.dev/cluster` has the name of this ZkCluster, and no other controller ' +
+    'owns it. Such a Service keeps its addresses. A Service is deleted ' +
     'when you remove its entry or delete the ZkCluster.',
   items: {
     kind: 'object',

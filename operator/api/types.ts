@@ -1062,7 +1062,7 @@ export interface ZkClusterStatus {
   readonly externalEndpoint?: string
   /** The state of each voter and observer. */
   readonly members?: readonly MemberStatus[]
-  /** The current load, as `kubectl get` shows it. */
+  /** The utilization of the members that serve the clients, as `kubectl get` shows it. */
   readonly load?: string
   /** A summary for each autoscaled observer pool. */
   readonly autoscaling?: readonly PoolScaling[]
@@ -1185,7 +1185,7 @@ export interface ZkObserversStatus {
   readonly externalEndpoint?: string
   /** Server ID of the first observer. */
   readonly firstId?: number
-  /** The current load, as `kubectl get` shows it. */
+  /** The utilization of the members that serve the clients, as `kubectl get` shows it. */
   readonly load?: string
   /** The state of the operator's autoscaler. */
   readonly autoscaling?: AutoscalingStatus

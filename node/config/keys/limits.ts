@@ -114,7 +114,10 @@ class RequestThrottleKeys {
   dropStale: Key<boolean> = property('request_throttle_drop_stale', booleanValue(true))
   /** Whether a request counts as stale once it has waited for longer than its session's timeout. */
   staleLatencyCheck: Key<boolean> = property('request_stale_latency_check', booleanValue(false))
-  /** Requests that wait longer than this fail with ThrottledOp. 0 means no limit. */
+  /**
+   * A request fails with ThrottledOp if a limit such as `request_throttle_max_requests` has held it
+   * back for longer than this. 0 means no limit.
+   */
   throttledOpWaitMs: Key<number> = property('throttled_op_wait_time', integerValue(0, 'ms'))
 }
 

@@ -1508,10 +1508,10 @@ spec:
                           so that the operator recreates it.
                     description: An additional Service in this namespace that routes clients to the members.
                   description: Additional client Services, for example to keep the Service name of an ensemble that
-                    you have replaced. If the Service already exists, the operator takes it over and
-                    keeps its addresses. For that, the Service must have the label
-                    `zkcluster.dev/cluster`, and no other controller may own it. A Service is
-                    deleted when you remove its entry or delete the ZkCluster.
+                    you have replaced. The operator takes over an existing Service if its label
+                    `zkcluster.dev/cluster` has the name of this ZkCluster, and no other controller
+                    owns it. Such a Service keeps its addresses. A Service is deleted when you
+                    remove its entry or delete the ZkCluster.
                 disruptionBudget:
                   type: boolean
                   description: Creates a PodDisruptionBudget that allows one voter to be down at a time. An ensemble
@@ -2555,8 +2555,9 @@ spec:
                 load:
                   type: string
                   maxLength: 1024
-                  description: The current load, as `kubectl get` shows it. With autoscaling, it also shows the
-                    target, so `85%/60%` means a load of 85% and a target of 60%.
+                  description: The utilization of the members that serve the clients, as `kubectl get` shows it. With
+                    autoscaling, it also shows the target, so `85%/60%` means a load of 85% and a
+                    target of 60%.
                 autoscaling:
                   type: array
                   maxItems: 11

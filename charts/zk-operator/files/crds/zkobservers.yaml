@@ -550,8 +550,9 @@ spec:
                 load:
                   type: string
                   maxLength: 1024
-                  description: The current load, as `kubectl get` shows it. With autoscaling, it also shows the
-                    target, so `85%/60%` means a load of 85% and a target of 60%.
+                  description: The utilization of the members that serve the clients, as `kubectl get` shows it. With
+                    autoscaling, it also shows the target, so `85%/60%` means a load of 85% and a
+                    target of 60%.
                 autoscaling:
                   type: object
                   required:
