@@ -67,10 +67,11 @@ async function msUntil(isDone: () => Promise<boolean>): Promise<number> {
 }
 
 async function writesAreFast(member: Member): Promise<boolean> {
+  // Creating the session is a write too, and could wait through a whole pause of the leader.
+  let sinceMs = performance.now()
   const client = await member.connect({ timeOut: 40_000 })
   try {
-    for (let i = 0; i < FAST_WRITES; i++) {
-      const sinceMs = performance.now()
+    for (let i = 0; i < FAST_WRITES; i++, sinceMs = performance.now()) {
       ok(await client.setData('/', 'probe'))
       if (performance.now() - sinceMs > FAST_MS) return false
     }
