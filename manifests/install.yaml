@@ -18,7 +18,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 spec:
   podSelector:
     matchLabels:
@@ -43,7 +43,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -5296,7 +5296,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -5386,7 +5386,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
@@ -5411,7 +5411,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5430,7 +5430,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5451,7 +5451,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5471,7 +5471,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5493,7 +5493,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5510,7 +5510,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5531,7 +5531,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -5552,7 +5552,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 spec:
   replicas: 1
   selector:
@@ -5566,7 +5566,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/version: 0.5.0
-        helm.sh/chart: zk-operator-0.5.0
+        helm.sh/chart: zk-operator-0.6.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -5575,7 +5575,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.5.0"
+          image: "zkcluster-operator:0.6.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5589,7 +5589,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.5.0"
+              value: "zkcluster-node:0.6.0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: "cluster.local"
             # OpenShift assigns the users of pods.

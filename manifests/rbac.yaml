@@ -12,7 +12,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -24,7 +24,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -114,7 +114,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
@@ -139,7 +139,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -159,7 +159,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -181,7 +181,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -198,7 +198,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.5.0
-    helm.sh/chart: zk-operator-0.5.0
+    helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
