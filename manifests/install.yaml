@@ -17,7 +17,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 spec:
   podSelector:
@@ -42,7 +42,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 ---
 # Source: zk-operator/templates/crds.yaml
@@ -1035,6 +1035,18 @@ spec:
                 - warn
                 - error
                 type: string
+              maxBufferBytes:
+                description: Sets `jute.maxbuffer`, the size limit of a request and
+                  so of a znode's data, for the members and the archiver. Defaults
+                  to 1048575. It overrides a `-Djute.maxbuffer` flag in `pod.env`,
+                  and a change causes a rolling restart. Raise it here before you
+                  raise it in your applications. Don't lower it below the size of
+                  existing znodes, because a new member may then be unable to copy
+                  the data.
+                format: int64
+                maximum: 134217728
+                minimum: 1048575
+                type: integer
               memberServices:
                 description: Creates a separate Service for each member, so that clients
                   outside Kubernetes can connect to individual members. The addresses
@@ -5295,7 +5307,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   # The objects that users write.
@@ -5385,7 +5397,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
@@ -5410,7 +5422,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -5429,7 +5441,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5450,7 +5462,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5470,7 +5482,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5492,7 +5504,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -5509,7 +5521,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5530,7 +5542,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 spec:
   selector:
@@ -5551,7 +5563,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 spec:
   replicas: 1
@@ -5565,7 +5577,7 @@ spec:
         app.kubernetes.io/instance: zk-operator
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: zkcluster-operator
-        app.kubernetes.io/version: 0.5.0
+        app.kubernetes.io/version: 0.6.0
         helm.sh/chart: zk-operator-0.6.0
     spec:
       serviceAccountName: zk-operator

@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 ---
 # Source: zk-operator/templates/rbac.yaml
@@ -23,7 +23,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   # The objects that users write.
@@ -113,7 +113,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
@@ -138,7 +138,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -158,7 +158,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -180,7 +180,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -197,7 +197,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.5.0
+    app.kubernetes.io/version: 0.6.0
     helm.sh/chart: zk-operator-0.6.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io

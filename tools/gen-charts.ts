@@ -41,6 +41,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
 /** The chart values that allow more than one type, with those types. */
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
+  maxBufferBytes: ['integer', 'null'],
   'backup.priorityClassName': ['string', 'null'],
   'persistence.existingClaim': ['string', 'null'],
   'persistence.dataLogDir.existingClaim': ['string', 'null'],

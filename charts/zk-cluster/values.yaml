@@ -73,7 +73,9 @@ autopurge:
 config: {}
 # Log level: trace, debug, info, warn or error.
 logLevel: info
-# System properties, such as `-Djute.maxbuffer=4194304`. JVM options such as `-Xmx` have no effect.
+# `jute.maxbuffer`, the size limit of a znode, in bytes. Default: 1048575. Pinot needs 4194304.
+maxBufferBytes: null
+# System properties, such as `-Dzookeeper.extendedTypesEnabled=true`. JVM options such as `-Xmx` have no effect.
 jvmFlags: ""
 
 persistence:

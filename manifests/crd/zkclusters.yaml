@@ -576,6 +576,16 @@ spec:
                         5)"
                       message: "config: tickTime, initLimit and syncLimit may change by a factor of four at most, because
                         old and new members must work together during the restart"
+                maxBufferBytes:
+                  type: integer
+                  format: int64
+                  minimum: 1048575
+                  maximum: 134217728
+                  description: Sets `jute.maxbuffer`, the size limit of a request and so of a znode's data, for the
+                    members and the archiver. Defaults to 1048575. It overrides a `-Djute.maxbuffer`
+                    flag in `pod.env`, and a change causes a rolling restart. Raise it here before
+                    you raise it in your applications. Don't lower it below the size of existing
+                    znodes, because a new member may then be unable to copy the data.
                 logLevel:
                   type: string
                   enum:

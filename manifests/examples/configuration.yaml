@@ -6,6 +6,8 @@ metadata:
   name: zk
 spec:
   logLevel: info
+  # jute.maxbuffer
+  maxBufferBytes: 4194304
   config:
     maxClientCnxns: "300"
     maxSessionTimeout: "90000"
@@ -15,4 +17,4 @@ spec:
     env:
       # Keys that ZooKeeper reads only from the command line.
       - name: JVMFLAGS
-        value: -Djute.maxbuffer=4194304
+        value: -Dznode.container.checkIntervalMs=30000

@@ -613,6 +613,11 @@ export interface ZkClusterSpec {
   readonly imagePullSecrets?: readonly JsonObject[]
   /** Additional zoo.cfg settings, such as `maxClientCnxns: "300"`. */
   readonly config: Readonly<Record<string, string>>
+  /**
+   * Sets `jute.maxbuffer`, the size limit of a request and so of a znode's data, for the
+   * members and the archiver.
+   */
+  readonly maxBufferBytes?: number
   /** Log level of the members. */
   readonly logLevel: 'trace' | 'debug' | 'info' | 'warn' | 'error'
   /**

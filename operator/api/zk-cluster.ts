@@ -221,6 +221,16 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       rules: [refusedKeysRule(), SCHEMES_RULE, NUMBER_RULE, TIMING_RULE],
       newValueRules: [PASSWORD_RULE],
     },
+    maxBufferBytes: {
+      // The minimum is ZooKeeper's default. It also catches a number that was meant as kB or MB.
+      ...integer(0xfffff, 128 << 20),
+      description:
+        "Sets `jute.maxbuffer`, the size limit of a request and so of a znode's data, for the " +
+        'members and the archiver. Defaults to 1048575. It overrides a `-Djute.maxbuffer` flag ' +
+        'in `pod.env`, and a change causes a rolling restart. Raise it here before you raise it ' +
+        "in your applications. Don't lower it below the size of existing znodes, because a new " +
+        'member may then be unable to copy the data.',
+    },
     logLevel: {
       kind: 'string',
       enum: ['trace', 'debug', 'info', 'warn', 'error'],

@@ -13,6 +13,7 @@ import { parseQuantity } from '../api/quantity.ts'
 import { objectAt } from '../api/read.ts'
 import type { BackupDestination, Restore } from '../api/types.ts'
 import { LOGINS_FLAG, LoginsKey, loginsMount, passwordConfig } from './auth.ts'
+import { maxBufferFlag } from './environment.ts'
 import {
   kerberosAnnotations,
   kerberosConfig,
@@ -265,6 +266,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   // open for the super user, but only the headless Service exposes it. So use the headless Service
   // in that case.
   const service = clientPorts(spec).includes('client') ? names.client : names.headless
+  const sizeFlag = maxBufferFlag(spec).trim()
   const container = {
     name: 'archiver',
     args: [
@@ -283,6 +285,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       ...kerberosVariables(kerberos),
       ...(kerberos ? [{ name: 'SERVER_JVMFLAGS', value: kerberosFlags(kerberos).trim() }] : []),
       ...(auth === 'clients' ? [] : [{ name: 'SERVER_JVMFLAGS', value: LOGINS_FLAG }]),
+      ...(sizeFlag === '' ? [] : [{ name: 'CLIENT_JVMFLAGS', value: sizeFlag }]),
       { name: 'ZK_ARCHIVE', value: location },
       ownerVariable(input),
       { name: 'ZK_ARCHIVE_TOKEN', valueFrom: token },

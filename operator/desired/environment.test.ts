@@ -1,6 +1,8 @@
 /** The environment of members, after Kubernetes has expanded the variables. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
+import { systemPropertiesOf } from '../../node/config/jvm-flags.ts'
+import { Findings } from '../../node/config/problems.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { environment } from './environment.ts'
 import { testCluster, testInput } from './testing/input.ts'
@@ -13,16 +15,16 @@ interface Variable {
   readonly valueFrom?: { readonly secretKeyRef: { readonly name: string } }
 }
 
-function variables(env: readonly JsonObject[]): readonly Variable[] {
-  const input = testInput(testCluster({ pod: { env } }))
+function variables(env: readonly JsonObject[], spec: JsonObject = {}): readonly Variable[] {
+  const input = testInput(testCluster({ ...spec, pod: { env } }))
   const pod = { input, firstId: 1, isVoter: true, isPinned: false }
   return environment(pod) as unknown as readonly Variable[]
 }
 
 /** Expands variables like a kubelet: in order, and only from earlier entries. */
-function expanded(env: readonly JsonObject[]): ReadonlyMap<string, string> {
+function expanded(env: readonly JsonObject[], spec: JsonObject = {}): ReadonlyMap<string, string> {
   const values = new Map<string, string>()
-  for (const { name, value, valueFrom } of variables(env)) {
+  for (const { name, value, valueFrom } of variables(env, spec)) {
     equal(values.has(name), false, `${name} is set twice`)
     const secret = valueFrom?.secretKeyRef?.name
     const text = secret === 'zk-operator' ? OPERATOR : (value ?? `of ${secret}`)
@@ -62,4 +64,16 @@ test('nothing changes for pods whose variables have always worked', () => {
   const own = { name: 'JVMFLAGS', value: '-Djava.security.auth.login.config=/sasl/jaas.conf' }
   const before = variables([])
   deepEqual(variables([own]), [...before, own])
+})
+
+test('maxBufferBytes sets jute.maxbuffer, and a flag does so only without the field', () => {
+  const limit = (env: readonly JsonObject[], spec: JsonObject) =>
+    systemPropertiesOf(expanded(env, spec), new Findings()).get('jute.maxbuffer')
+  equal(limit([], {}), undefined)
+  equal(limit([], { maxBufferBytes: 4194304 }), '4194304')
+  for (const name of ['SERVER_JVMFLAGS', 'JVMFLAGS']) {
+    const env = [{ name, value: '-Djute.maxbuffer=2000000' }]
+    equal(limit(env, {}), '2000000', name)
+    equal(limit(env, { maxBufferBytes: 4194304 }), '4194304', name)
+  }
 })

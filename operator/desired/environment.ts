@@ -5,6 +5,7 @@
 import { ADOPT_VARIABLE } from '../../node/config/adopted-disk.ts'
 import { OWN_VARIABLES } from '../api/limits.ts'
 import type { Part } from '../api/manifest.ts'
+import type { ZkClusterSpec } from '../api/types.ts'
 import { authFlags } from './auth.ts'
 import { kerberosFlags, kerberosVariables } from './kerberos.ts'
 import { memberDomain, names } from './names.ts'
@@ -36,7 +37,7 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const { meta, spec } = pod.input.cluster
   const isEphemeral = spec.storage.ephemeral || !pod.isVoter
   const given = spec.pod.env ?? []
-  const merged = given.filter(needsMerging)
+  const merged = given.filter(entry => needsMerging(entry, spec))
   // `envFrom` may set Java flags that the operator can't see. Those flags must still apply, but
   // must not override the operator's flags. So with `envFrom`, the operator puts its flags into
   // LAST_FLAGS, the variable that members read last.
@@ -44,7 +45,7 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   const variable = hasUnseen ? LAST_FLAGS : FLAGS[0]
   const hasServerFlags = merged.some(({ name }) => name === variable)
   const { kerberos } = pod.input.facts
-  const more = kerberosFlags(kerberos) + authFlags(pod.input.facts)
+  const more = kerberosFlags(kerberos) + authFlags(pod.input.facts) + maxBufferFlag(spec)
   const serverFlags = more === '' ? ownFlags(meta.name) : { value: `$(${OWN_FLAGS})${more}` }
   return [
     { name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } },
@@ -61,6 +62,11 @@ export function environment(pod: EnvironmentInput): readonly Part[] {
   ]
 }
 
+/** The flag for `spec.maxBufferBytes` with a leading space, or '' if the field is unset. */
+export function maxBufferFlag({ maxBufferBytes }: ZkClusterSpec): string {
+  return maxBufferBytes === undefined ? '' : ` -Djute.maxbuffer=${maxBufferBytes}`
+}
+
 /** The flag with the digest of the operator's password. Without it, members reject the operator. */
 function ownFlags(cluster: string): Part {
   return { valueFrom: { secretKeyRef: { name: names.secret(cluster), key: 'server-jvmflags' } } }
@@ -69,13 +75,15 @@ function ownFlags(cluster: string): Part {
 /**
  * Checks whether the operator must merge its own Java flags into a variable that the user has set.
  * SERVER_JVMFLAGS always needs merging, because the operator sets that variable too. JVMFLAGS needs
- * merging only if it might override the operator's `superDigest` flag. So JVMFLAGS is left alone if
- * its value is plain text without that flag. A needless merge would change the pod template and
- * restart the members.
+ * merging only if it might override the operator's `superDigest` or `jute.maxbuffer` flag. So
+ * JVMFLAGS is left alone if its value is plain text without those flags. A needless merge would
+ * change the pod template and restart the members.
  */
-function needsMerging({ name, value }: Part): boolean {
+function needsMerging({ name, value }: Part, spec: ZkClusterSpec): boolean {
   if (name === FLAGS[0]) return true
-  return name === FLAGS[1] && (typeof value !== 'string' || /superDigest|\$\(/.test(value))
+  if (name !== FLAGS[1]) return false
+  if (typeof value !== 'string' || /superDigest|\$\(/.test(value)) return true
+  return spec.maxBufferBytes !== undefined && value.includes('-Djute.maxbuffer=')
 }
 
 /**

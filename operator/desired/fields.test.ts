@@ -502,3 +502,12 @@ test('an extra Service does not replace one that the cluster has anyway', () => 
     ['more'],
   )
 })
+
+test('voters, observers and the archiver get maxBufferBytes', () => {
+  const { desired, env } = render({ backup: BACKUP, maxBufferBytes: 4194304 })
+  for (const set of [desired.voterSet(3), desired.pools[0]!.set(1)]) {
+    match(JSON.stringify(set), / -Djute\.maxbuffer=4194304"/)
+  }
+  equal(env(ARCHIVER)['CLIENT_JVMFLAGS'], '-Djute.maxbuffer=4194304')
+  equal(render({ backup: BACKUP }).env(ARCHIVER)['CLIENT_JVMFLAGS'], undefined)
+})

@@ -106,8 +106,8 @@ function settingsMismatch({ cluster: { spec }, predecessor }: Observed): string 
   const hasMaxBuffer = spec.pod.env?.some(each =>
     textAt(each, 'value')?.includes('-Djute.maxbuffer='),
   )
-  if (maxBufferFlag !== undefined && hasMaxBuffer !== true) {
-    return `the old servers run with ${maxBufferFlag}: add it to JVMFLAGS in pod.env (the chart's jvmFlags)`
+  if (maxBufferFlag !== undefined && hasMaxBuffer !== true && spec.maxBufferBytes === undefined) {
+    return `the old servers run with ${maxBufferFlag}: set maxBufferBytes to that number`
   }
   if (spec.auth === undefined || 'enforceQuota' in spec.config) return undefined
   return 'with auth, members enforce hard quotas, which Apache by default does not: set config.enforceQuota to "false" or "true"'

@@ -272,6 +272,11 @@ test('an adoption that could lose data or settings is refused', () => {
         before({ maxBufferFlag: BUFFER }),
         spec({ pod: { env: [{ name: 'JVMFLAGS', value: BUFFER }] } }),
       ],
+      'a buffer size in the field': [
+        NOTHING,
+        before({ maxBufferFlag: BUFFER }),
+        spec({ maxBufferBytes: 4_000_000 }),
+      ],
       'quotas that would begin to count': [DIFFER, spec({ auth: {} })],
     },
   )

@@ -48,6 +48,9 @@ spec:
   {{- end }}
   config:
     {{- include "zk-cluster.config" . | trim | nindent 4 }}
+  {{- with .Values.maxBufferBytes }}
+  maxBufferBytes: {{ . | int }}
+  {{- end }}
   logLevel: {{ lower .Values.logLevel }}
   {{- with .Values.commonLabels }}
   labels:
