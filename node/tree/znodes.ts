@@ -5,6 +5,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns, Field, NO_PARENT, ZNODE_WORDS } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
+import { LargeZnodes } from './large-znodes.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
 import { ReplyCache } from './reply-cache.ts'
 import { blockBytes, Slabs } from './slabs.ts'
@@ -43,6 +44,7 @@ export class Znodes {
   readonly slabs: Slabs = new Slabs()
   readonly streams: Streams = new Streams()
   readonly replies: ReplyCache = new ReplyCache(this)
+  readonly large: LargeZnodes = new LargeZnodes(this.columns)
   readonly #index = new PathIndex()
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
@@ -122,6 +124,7 @@ export class Znodes {
     this.replies.clear()
     if (this.columns.isScanned || this.streams.size > 0) return
     this.#isDiscarded = true
+    this.large.clear()
     this.columns.discard()
     this.slabs.discard()
     this.#index.discard()
@@ -299,7 +302,7 @@ export class Znodes {
       columns.set(first - 1, Field.previous, id + 1)
     }
     parentPage[parentBase + Field.firstChild] = id + 1
-    parentPage[parentBase + Field.childCount]!++
+    this.large.childAdded(parent, id, ++parentPage[parentBase + Field.childCount]!)
     this.#countInAncestors(parent, 1)
     this.replies.childAdded(parent, id)
     return id
@@ -318,7 +321,9 @@ export class Znodes {
     if (previous > 0) columns.set(previous - 1, Field.next, next)
     else columns.set(parent, Field.firstChild, next)
     if (next > 0) columns.set(next - 1, Field.previous, previous)
-    columns.set(parent, Field.childCount, columns.get(parent, Field.childCount) - 1)
+    const childCount = columns.get(parent, Field.childCount)
+    this.large.childRemoved(parent, id, childCount)
+    columns.set(parent, Field.childCount, childCount - 1)
     // A running scan may be positioned at this znode, and needs its next sibling and its parent to
     // continue. So leave `next` as it is, and store the parent's id in `firstChild`, which is no
     // longer needed.
@@ -331,6 +336,7 @@ export class Znodes {
     this.slabs.free(ref, pathLength)
     this.slabs.free(columns.get(id, Field.dataRef), dataLength)
     this.#approximateBytes -= pathLength + dataLength
+    this.large.valueResized(id, dataLength, 0)
     this.#count--
     columns.free(id)
   }
@@ -353,6 +359,7 @@ export class Znodes {
     page[base + Field.dataRef] = ref
     page[base + Field.dataLength] = length
     this.#approximateBytes += size - before
+    this.large.valueResized(id, before, size)
   }
 
   /** Gives a znode a new, lower id, and returns that id. The znode must not be the root. */
@@ -364,6 +371,7 @@ export class Znodes {
     const newId = columns.move(id)
     this.replies.childAdded(this.parent(newId), newId)
     this.#index.replace(hash, id, newId)
+    this.large.moved(id, newId)
     const next = columns.get(newId, Field.next)
     const previous = columns.get(newId, Field.previous)
     if (previous > 0) columns.set(previous - 1, Field.next, newId + 1)
