@@ -477,3 +477,29 @@ test('the log names the reason when a client exceeds a limit', () => {
     ],
   )
 })
+
+test('the log names the client, the size and the path of a request that is too large', () => {
+  const warnings: { reason: string; client: string }[] = []
+  const log = { ...NO_LOG, warn: (_: string, facts?: object) => warnings.push(facts as never) }
+  const member = new TestMember({ config: { 'jute.maxbuffer': 1000 }, ports: { log } })
+  const write = (path: string) => (writer: Writer) =>
+    proto.setDataRequest.write(writer, { path, data: new Uint8Array(1000), version: -1 })
+  const inMulti = (writer: Writer) => write('/a')(writer.int(OpCode.setData).boolean(false).int(-1))
+  for (const [type, body, arrivedBytes, expected] of [
+    [OpCode.setData, write('/ideal/state'), 100, ': setData /ideal/state'],
+    [OpCode.setData, write('/ideal/state'), 20, ': setData /ide…'],
+    [OpCode.setData, write('/ideal/state'), 14, ''],
+    [OpCode.setData, write('/'.repeat(900)), 999, `: setData ${'/'.repeat(200)}…`],
+    [OpCode.multi, inMulti, 100, ': multi that begins with setData /a'],
+  ] as const) {
+    const client = member.connect()
+    const frame = client.requestFrame(1, type, body)
+    client.push(frame.subarray(0, arrivedBytes))
+    const { reason, client: address } = warnings.pop()!
+    assert.equal(
+      reason,
+      `a message of ${frame.length - 4} bytes, jute.maxbuffer is 1000${expected}`,
+    )
+    assert.match(address, /:\d+$/)
+  }
+})

@@ -7,6 +7,7 @@ import type { Pieces } from '../../lib/base/slices.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
 import { type Connection, Phase } from './connection.ts'
 import { isUnread } from './limits/unread-replies.ts'
+import { requestIn } from './oversized-request.ts'
 import type { Pipeline } from './pipeline.ts'
 import { ARGUMENT_MISSING } from './ports.ts'
 
@@ -37,7 +38,9 @@ export function onBadLength(
   bytes: Uint8Array,
 ): boolean {
   if (connection.phase !== Phase.fresh || length === TELNET_BREAK) {
-    connection.refuse(refusalReason(pipeline, length, bytes))
+    const request = length > 0 ? requestIn(bytes) : undefined
+    const reason = refusalReason(pipeline, length, bytes)
+    connection.refuse(request === undefined ? reason : `${reason}: ${request}`)
     return false
   }
   const word = decodeUtf8(bytes, 0, WORD_BYTES)
