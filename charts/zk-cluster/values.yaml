@@ -562,6 +562,10 @@ metrics:
       heapRatio: 0.8
       # ZkMemoryFillsUp fires when znodes or watches use more than this share of the memory available to them.
       memoryRatio: 0.8
+      # ZkValueNearLimit and ZkChildListNearLimit fire above this share of `jute.maxbuffer`.
+      maxBufferRatio: 0.8
+      # The `jute.maxbuffer` of your applications, with which ZkChildListNearLimit compares lists of children.
+      clientMaxBufferBytes: 1048575
       # ZkSnapshotsSlow fires when the average snapshot takes more than this many milliseconds.
       snapshotMs: 60000
       # ZkSnapshotOld fires when the last snapshot is older than this many hours, and `snapshotTransactions` is exceeded.

@@ -110,6 +110,31 @@ groups:
           description: At the limit, clients get errors. Raise the memory limit, or delete data that its
             application no longer needs.
           runbook_url: "docs/troubleshooting/alerts.md#zkmemoryfillsup"
+      - alert: ZkValueNearLimit
+        expr: max by (namespace, zk_cluster) (zkcluster_largest_value_bytes{zk_cluster!=""} /
+          zkcluster_max_buffer_bytes{zk_cluster!=""}) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.zk_cluster }}: a znode has reached {{ $value | humanizePercentage }} of
+            jute.maxbuffer"
+          description: A write above the limit fails with ConnectionLoss. Find the znode with zk doctor, and
+            raise jute.maxbuffer on the members and then in the application.
+          runbook_url: "docs/troubleshooting/alerts.md#zkvaluenearlimit"
+      - alert: ZkChildListNearLimit
+        expr: max by (namespace, zk_cluster) (zkcluster_largest_child_list_bytes{zk_cluster!=""}) /
+          1048575 > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.zk_cluster }}: a list of children has reached {{ $value | humanizePercentage }}
+            of the clients' jute.maxbuffer"
+          description: Above their own limit, Java clients get ConnectionLoss when they list the children.
+            Find the znode with zk doctor. Raise jute.maxbuffer in the application, and then the
+            threshold clientMaxBufferBytes.
+          runbook_url: "docs/troubleshooting/alerts.md#zkchildlistnearlimit"
       - alert: ZkNoMargin
         expr: synced_followers{zk_cluster!=""} - floor(quorum_size{zk_cluster!=""} / 2) < 1 and quorum_size{zk_cluster!=""} > 2
         for: 10m

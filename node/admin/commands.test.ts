@@ -305,6 +305,9 @@ test('each figure appears under its own name, until the statistics are reset', (
       load_ephemeral_owners: 1,
       load_ephemeral_owner_requests_percent: 30,
       load_cpu_pressure_percent: 50,
+      max_buffer_bytes: 0xfffff,
+      largest_value_bytes: 50_000,
+      largest_child_list_bytes: 0,
     },
     srvr: {
       server_stats: { ...common, log_dir_size: 478 },

@@ -25,6 +25,7 @@ function outlookFields(view: AdminView): JsonObject {
   const { lostAcls, mostWatches, mostEphemerals } = outlook
   const { watchesBytes, watchesMaxBytes } = view.memory()
   const [volume, certificate] = [view.volume(), view.certificate()]
+  const { value, childList } = view.largestZnodes()
   return {
     purging: outlook.isPurging,
     memory_growth: outlook.memoryGrowth.map(growthFields),
@@ -39,6 +40,8 @@ function outlookFields(view: AdminView): JsonObject {
     certificate_not_after: certificate?.untilMs ?? null,
     most_watches: mostWatches === undefined ? null : { ...mostWatches },
     most_ephemerals: mostEphemerals === undefined ? null : { ...mostEphemerals },
+    largest_value: value === undefined ? null : { ...value },
+    largest_child_list: childList === undefined ? null : { ...childList },
     lost_acls: lostAcls === undefined ? null : { ...lostAcls },
   }
 }

@@ -23,6 +23,7 @@ import type { DataDirs } from '../storage/file-names.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import { ROOT } from '../tree/data-tree.ts'
+import type { LargestZnode } from '../tree/large-znodes.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Disks } from '../zab/disks/verdict.ts'
 import { firstOf, groups } from './groups.ts'
@@ -44,6 +45,7 @@ import type {
   ExpiryBucket,
   FileDescriptorCounts,
   Groups,
+  LargestZnodesView,
   LoadView,
   MemoryView,
   PrometheusView,
@@ -53,6 +55,7 @@ import type {
   ServerMode,
   SessionCounts,
   SessionsView,
+  SizedZnode,
   SnapshotOperations,
   SnapshotView,
   TreeCounts,
@@ -86,6 +89,8 @@ interface ViewPorts {
 
 /** The initial value of Apache's `ZooTrace.traceMask`. */
 const FIRST_TRACE_MASK = 306n
+/** Longer paths are cut in reports, because a client can make a path as long as a request. */
+const PATH_MAX_BYTES = 1000
 
 export class MemberView implements AdminView {
   readonly version: string
@@ -200,6 +205,17 @@ export class MemberView implements AdminView {
       ephemeralCount: tree.ephemerals.count,
       watchCount: watches.size,
       approximateDataSizeBytes: tree.approximateDataSize,
+    }
+  }
+
+  largestZnodes(): LargestZnodesView {
+    const { tree } = this.#pipeline.database
+    const named = (znode: LargestZnode | undefined): SizedZnode | undefined =>
+      znode && { path: tree.path(znode.id, PATH_MAX_BYTES) || '/', bytes: znode.bytes }
+    return {
+      maxBufferBytes: this.#config.limits.maxBufferBytes,
+      value: named(tree.large.largestValue()),
+      childList: named(tree.large.largestChildList()),
     }
   }
 

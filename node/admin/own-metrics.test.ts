@@ -27,6 +27,9 @@ test('a gauge without a value is left out', () => {
       'zkcluster_set_aside_folders',
       'zkcluster_log_write_stalled_seconds',
       'zkcluster_utilization',
+      'zkcluster_max_buffer_bytes',
+      'zkcluster_largest_value_bytes',
+      'zkcluster_largest_child_list_bytes',
     ],
   )
 })

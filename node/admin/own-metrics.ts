@@ -27,6 +27,11 @@ export const STATE_GAUGES = {
   zkcluster_tree_bytes: 'The memory that the znodes and their ACLs use.',
   zkcluster_tree_max_bytes:
     'The memory limit for znodes, at which the member rejects writes that add data.',
+  zkcluster_max_buffer_bytes: "The member's `jute.maxbuffer`, which limits the size of a request.",
+  zkcluster_largest_value_bytes:
+    'The size of the largest value of a znode, or 0 if all are below 16 KiB.',
+  zkcluster_largest_child_list_bytes:
+    'The size of the largest list of children as a client receives it, or 0 if no znode has 64 children.',
   zkcluster_watches_bytes: 'The memory that the watches on this member use.',
   zkcluster_watches_max_bytes:
     'The memory limit for watches, at which the member starts to reject new watches.',
@@ -57,6 +62,7 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
   const memory = view.memory()
   const snapshot = view.lastSnapshot()
   const certificate = view.certificate()
+  const largest = view.largestZnodes()
   const values: Record<StateGauge, number | undefined> = {
     zkcluster_last_zxid: Number(view.lastProcessedZxid()),
     zkcluster_config_version: version === undefined ? undefined : Number(`0x${version}`),
@@ -68,6 +74,9 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
     zkcluster_utilization: view.load().utilization,
     zkcluster_tree_bytes: memory.treeBytes,
     zkcluster_tree_max_bytes: memory.treeMaxBytes,
+    zkcluster_max_buffer_bytes: largest.maxBufferBytes,
+    zkcluster_largest_value_bytes: largest.value?.bytes ?? 0,
+    zkcluster_largest_child_list_bytes: largest.childList?.bytes ?? 0,
     zkcluster_watches_bytes: memory.watchesBytes,
     zkcluster_watches_max_bytes: memory.watchesMaxBytes,
     zkcluster_clients_bytes: memory.clientsBytes,
@@ -155,12 +164,17 @@ export const MNTR_GAUGES = {
     'The share of the requests that came from sessions with ephemeral znodes.',
   load_cpu_pressure_percent:
     'The percentage of time in which the main thread was running or waiting for a core. This is the highest value of the last 90 seconds.',
+  max_buffer_bytes: "The member's `jute.maxbuffer`, which limits the size of a request.",
+  largest_value_bytes: 'The size of the largest value of a znode, or 0 if all are below 16 KiB.',
+  largest_child_list_bytes:
+    'The size of the largest list of children as a client receives it, or 0 if no znode has 64 children.',
 } as const
 
 /** Reads the current values, in the order in which they are printed. */
 export function readMntrGauges(view: AdminView): readonly (readonly [string, number])[] {
   const memory = view.memory()
   const load = view.load()
+  const largest = view.largestZnodes()
   const values: Record<keyof typeof MNTR_GAUGES, number> = {
     memory_limit_bytes: memory.limitBytes,
     memory_used_bytes: memory.treeBytes,
@@ -174,6 +188,9 @@ export function readMntrGauges(view: AdminView): readonly (readonly [string, num
     load_ephemeral_owners: load.ephemeralOwners,
     load_ephemeral_owner_requests_percent: Math.round(100 * load.ownerShare),
     load_cpu_pressure_percent: Math.round(100 * load.cpuPressure),
+    max_buffer_bytes: largest.maxBufferBytes,
+    largest_value_bytes: largest.value?.bytes ?? 0,
+    largest_child_list_bytes: largest.childList?.bytes ?? 0,
   }
   return Object.entries(values)
 }

@@ -42,6 +42,7 @@ export interface AdminView {
   lastProcessedZxid(): Zxid
   outstandingRequests(): number
   treeCounts(): TreeCounts
+  largestZnodes(): LargestZnodesView
   quotas(): QuotaCounts
   /**
    * The digests of the tree, oldest first. One is recorded at every 128th zxid, and the last 1024
@@ -235,6 +236,19 @@ export interface TreeCounts {
   readonly watchCount: number
   /** Bytes of all paths and data. */
   readonly approximateDataSizeBytes: number
+}
+
+/** The znodes that are closest to `jute.maxbuffer`. A field is undefined if all are far from it. */
+export interface LargestZnodesView {
+  readonly maxBufferBytes: number
+  readonly value: SizedZnode | undefined
+  /** The size is that of the reply to getChildren. */
+  readonly childList: SizedZnode | undefined
+}
+
+export interface SizedZnode {
+  readonly path: string
+  readonly bytes: number
 }
 
 /**

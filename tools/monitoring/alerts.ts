@@ -44,6 +44,9 @@ export const THRESHOLDS: Readonly<Record<string, number>> = {
   dataBytes: 536_870_912,
   heapRatio: 0.8,
   memoryRatio: 0.8,
+  maxBufferRatio: 0.8,
+  // Members can't see the jute.maxbuffer of their clients, so this is the Java client's default.
+  clientMaxBufferBytes: 1_048_575,
   snapshotMs: 60_000,
   snapshotHours: 24,
   // Ten times snapCount. The age of the last snapshot would be a poor measure, because an idle
@@ -304,6 +307,36 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     description:
       'At the limit, clients get errors. Raise the memory limit, or delete data that its application no longer needs.',
     fires: { [`zkcluster_tree_bytes${M}`]: '90x20', [`zkcluster_tree_max_bytes${M}`]: '100x20' },
+  },
+  // All members have the same znodes, so these two alerts fire once per ensemble.
+  {
+    name: 'ZkValueNearLimit',
+    severity: 'warning',
+    expr: `max by (${CLUSTER}) (zkcluster_largest_value_bytes${ZK} / zkcluster_max_buffer_bytes${ZK}) > %maxBufferRatio%`,
+    for: '5m',
+    summary:
+      '{{ $labels.zk_cluster }}: a znode has reached {{ $value | humanizePercentage }} of jute.maxbuffer',
+    description:
+      'A write above the limit fails with ConnectionLoss. Find the znode with zk doctor, and raise jute.maxbuffer on the members and then in the application.',
+    fires: {
+      [`zkcluster_largest_value_bytes${M}`]: '3500000x20',
+      [`zkcluster_max_buffer_bytes${M}`]: '4194304x20',
+    },
+  },
+  {
+    name: 'ZkChildListNearLimit',
+    severity: 'warning',
+    expr: `max by (${CLUSTER}) (zkcluster_largest_child_list_bytes${ZK}) / %clientMaxBufferBytes% > %maxBufferRatio%`,
+    for: '5m',
+    summary:
+      "{{ $labels.zk_cluster }}: a list of children has reached {{ $value | humanizePercentage }} of the clients' jute.maxbuffer",
+    description:
+      'Above their own limit, Java clients get ConnectionLoss when they list the children. Find the znode with zk doctor. Raise jute.maxbuffer in the application, and then the threshold clientMaxBufferBytes.',
+    fires: {
+      [`zkcluster_largest_child_list_bytes${M}`]: '900000x20',
+      // A higher limit on the members doesn't help a client that has the default.
+      [`zkcluster_max_buffer_bytes${M}`]: '4194304x20',
+    },
   },
   {
     name: 'ZkNoMargin',

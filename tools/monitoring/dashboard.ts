@@ -241,6 +241,13 @@ export const ROWS: readonly Row[] = [
         POD,
         'percentunit',
       ),
+      panel(
+        'Largest value, of jute.maxbuffer',
+        `zkcluster_largest_value_bytes{${SELECTOR}} / zkcluster_max_buffer_bytes`,
+        POD,
+        'percentunit',
+      ),
+      gauge('Largest list of children', 'zkcluster_largest_child_list_bytes', 'bytes'),
       p99('Pauses', 'jvm_pause_time_ms'),
       panel(
         'Volume free (Kubernetes only)',

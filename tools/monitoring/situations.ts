@@ -38,6 +38,9 @@ const HEALTHY: Series = {
   [`zkcluster_log_write_stalled_seconds${POD(0)}`]: '0.2x150',
   [`zkcluster_tree_bytes${POD(0)}`]: '50x150',
   [`zkcluster_tree_max_bytes${POD(0)}`]: '100x150',
+  [`zkcluster_max_buffer_bytes${POD(0)}`]: '1048575x150',
+  [`zkcluster_largest_value_bytes${POD(0)}`]: '50000x150',
+  [`zkcluster_largest_child_list_bytes${POD(0)}`]: '20000x150',
   [`connection_rejected${POD(0)}`]: '0x150',
   [`digest_mismatches_count${POD(0)}`]: '0x150',
   'readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}': '2x150',
@@ -68,8 +71,28 @@ function shadow(hasLeader: string): Series {
   }
 }
 
+/** The series of members that allow 4 MiB, as Pinot needs. */
+function pinot(idealStateBytes: string): Series {
+  const ofMember = (n: number): Series => ({
+    [`zkcluster_max_buffer_bytes${POD(n)}`]: '4194304x150',
+    [`zkcluster_largest_value_bytes${POD(n)}`]: idealStateBytes,
+    [`zkcluster_largest_child_list_bytes${POD(n)}`]: '600000x150',
+  })
+  return { ...HEALTHY, ...ofMember(0), ...ofMember(1), ...ofMember(2) }
+}
+
 export const SITUATIONS: readonly Situation[] = [
   { name: 'a healthy ensemble is quiet', series: HEALTHY, alerts: [] },
+  {
+    name: 'an ideal state at half of a raised limit is quiet',
+    series: pinot('2000000x150'),
+    alerts: [],
+  },
+  {
+    name: 'an ideal state grows towards the limit',
+    series: pinot('2000000+15000x150'),
+    alerts: ['ZkValueNearLimit'],
+  },
   { name: 'a healthy Shadow stage is quiet', series: shadow('1x150'), alerts: [] },
   {
     name: 'the old ensemble loses its leader in the Shadow stage',

@@ -221,6 +221,11 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     connections: isSecure => (isSecure === true ? [] : FAKE_CONNECTIONS),
     connectionCounts: () => ({ alive: 2, dropProbability: 0, outstandingTlsHandshakes: 0 }),
     resetConnectionStats: () => {},
+    largestZnodes: () => ({
+      maxBufferBytes: 0xfffff,
+      value: { path: '/state', bytes: 50_000 },
+      childList: undefined,
+    }),
     top: () => ({ seconds: 0, clients: [], paths: [] }),
     outlook: () => ({
       lostAcls: undefined,
