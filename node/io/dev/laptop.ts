@@ -7,7 +7,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { askPlainWord } from '../../../lib/base/io/ask.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { DirectoryLocks } from '../disk/directory-lock.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { EXIT_DATA_DIR } from '../process/exit-codes.ts'
@@ -38,7 +38,8 @@ const PORT_BLOCKS = 50
 const FIRST_CLAIM_PORT = 10_950
 const RESTART_MS = 1000
 const POLL_MS = 500
-const ANSWER_MS = 400
+/** A busy machine delays answers, so a member counts as silent only after this long. */
+const ANSWER_MS = 2000
 
 export async function runLaptop(options: LaptopOptions): Promise<void> {
   try {
@@ -198,10 +199,14 @@ function printAddresses(members: readonly LaptopMember[], options: LaptopOptions
 }
 
 let lastReport = ''
+let isAsking = false
 
 /** Prints the role of each member when one of them changes. */
 async function report(members: readonly LaptopMember[]): Promise<void> {
+  if (isAsking) return
+  isAsking = true
   const line = (await Promise.all(members.map(stateOf))).join(', ')
+  isAsking = false
   if (line === lastReport) return
   lastReport = line
   print(line)
@@ -219,7 +224,8 @@ async function stateOf(member: LaptopMember): Promise<string> {
  */
 async function modeOf(port: number): Promise<string | undefined> {
   const { text, end } = await askPlainWord('127.0.0.1', port, 'srvr', ANSWER_MS)
-  return end === 'failed' ? undefined : (MODES[srvrMode(text) ?? ''] ?? 'is looking')
+  if (end === 'failed') return undefined
+  return MODES[srvrMode(text) ?? ''] ?? (saysNotServing(text) ? 'is looking' : 'does not answer')
 }
 
 const MODES: Readonly<Record<string, string>> = {
