@@ -42,6 +42,8 @@ export interface ClusterMember {
   readonly connections: number | null
   /** Why the member refuses to serve with the data on its disk, or null if it doesn't refuse. */
   readonly refusal: string | null
+  /** The connection that keeps the member from joining the ensemble. */
+  readonly joinProblem?: string
   /**
    * True if the member itself answered. Otherwise the values come from the ZkCluster's status, as
    * the operator reported them.
@@ -88,7 +90,7 @@ export function clusterStatus(
       const own = answers.get(pod)
       const ownZxid = own && reportedZxid(own)
       const connections = own?.monitor['num_alive_connections']
-      const refusal = own && readZabState(own.zabState).refusal
+      const { refusal, joinProblem } = readZabState(own?.zabState ?? {})
       return {
         id,
         pod,
@@ -99,6 +101,7 @@ export function clusterStatus(
         behind: transactionsBehind(ownZxid, leaderZxid) ?? lag ?? null,
         connections: typeof connections === 'number' ? connections : null,
         refusal: refusal ?? null,
+        ...(joinProblem === undefined ? {} : { joinProblem }),
         isAsked: own !== undefined,
       }
     }),
@@ -133,7 +136,8 @@ export function clusterText({ summary, members, conditions, gap, split }: Cluste
     return [...cells, behind, zxid, connections].map(cell => shownName(String(cell ?? '-')))
   })
   const head = ['MEMBER', 'POD', 'ROLE', 'VOTER', 'READY', 'BEHIND', 'ZXID', 'CLIENTS']
-  const refusals = members.flatMap(({ pod, refusal }) => {
+  const refusals = members.flatMap(({ pod, refusal, joinProblem }) => {
+    if (joinProblem !== undefined) return [`${pod} cannot join: ${joinProblem}.`]
     return refusal === null ? [] : [`${pod} stays out because of its disk: ${refusal}`]
   })
   const bad = conditions.filter(condition => !isGood(condition))

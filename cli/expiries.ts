@@ -5,6 +5,10 @@ import type { ExpiryRow } from '../lib/wire/expired-sessions.ts'
 import { tableOf } from './table.ts'
 
 export interface ExpiryReport {
+  /** The number of members that have answered. */
+  readonly checked: number
+  /** Why the ensemble may have further members, which weren't asked. */
+  readonly gap?: string
   readonly expiries: readonly ExpiryRow[]
   /** The AdminServers that haven't answered, or that don't know the command. */
   readonly unchecked: readonly string[]
@@ -12,7 +16,10 @@ export interface ExpiryReport {
 
 const HEAD = ['TIME (UTC)', 'SESSION', 'CLIENT', 'USER', 'MEMBER', 'TIMEOUT', 'EPHEMERALS', 'CAUSE']
 
-export function expiriesText({ expiries, unchecked }: ExpiryReport): string {
+export function expiriesText(
+  { checked, expiries, gap, unchecked }: ExpiryReport,
+  match: string = '',
+): string {
   const rows = expiries.map(
     ({ atMs, session, client, identity, member, timeoutMs, ephemerals, why }) => {
       const time = new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')
@@ -29,11 +36,20 @@ export function expiriesText({ expiries, unchecked }: ExpiryReport): string {
       return cells.map(cell => shownName(String(cell ?? '-')))
     },
   )
+  const silent = `Not checked: ${shownName(unchecked.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
+  const unlisted = 'Not checked: any other members, because the list of members could not be read.'
+  const gaps = [...(unchecked.length > 0 ? [silent] : []), ...(gap === undefined ? [] : [unlisted])]
   const found =
-    rows.length === 0
-      ? ['No expired session was found since the members started.']
-      : tableOf([HEAD, ...rows])
-  if (unchecked.length === 0) return found.join('\n')
-  const gap = `Not checked: ${shownName(unchecked.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
-  return [...found, '', gap].join('\n')
+    rows.length === 0 ? [nothingText(checked, gaps.length === 0, match)] : tableOf([HEAD, ...rows])
+  return [...found, ...(gaps.length === 0 ? [] : ['', ...gaps])].join('\n')
+}
+
+/** Only a leader records an expiry, so a single unchecked member may know all of them. */
+function nothingText(checked: number, isComplete: boolean, match: string): string {
+  if (checked === 0)
+    return 'No member could be asked, so it is unknown whether sessions have expired.'
+  const session =
+    match === '' ? 'expired session' : `expired session that matches "${shownName(match)}"`
+  if (isComplete) return `No ${session} was found since the members started.`
+  return `Only some members could be asked. They know of no ${session}, but the others may.`
 }

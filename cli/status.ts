@@ -67,7 +67,11 @@ export interface MemberReplies {
   readonly srvr: string
   /** Why the member cannot be reached. */
   readonly failure?: string | undefined
+  /** The port of its AdminServer, if the member has told it. */
+  readonly adminPort?: number | undefined
   readonly refusal?: ReportedProblem | undefined
+  /** The connection that keeps the member from joining the ensemble. */
+  readonly join?: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
@@ -97,7 +101,11 @@ export interface MemberStatus {
    * while it serves.
    */
   readonly version?: string | undefined
+  /** The port of its AdminServer, if the member has told it. */
+  readonly adminPort?: number | undefined
   readonly refusal: ReportedProblem | undefined
+  /** The connection that keeps the member from joining the ensemble. */
+  readonly join?: ReportedProblem | undefined
   readonly disk?: DiskStatus | undefined
   /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
@@ -206,7 +214,7 @@ export function judge(
   // Their histories differ, so their zxids can't be compared.
   const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
-    const { disk, id, memory, server, isVoter, refusal, srvr, unchecked } = answer
+    const { adminPort, disk, id, join, memory, server, isVoter, refusal, srvr, unchecked } = answer
     const role = roleOf(answer)
     const zxid = zxidOf(answer)
     const connections = srvrField(srvr, 'Connections')
@@ -224,6 +232,8 @@ export function judge(
       connections: connections === undefined ? undefined : Number(connections),
       version: versionOf(srvr),
       refusal,
+      ...(adminPort === undefined ? {} : { adminPort }),
+      ...(join === undefined ? {} : { join }),
       ...(disk === undefined ? {} : { disk }),
       ...(memory === undefined ? {} : { memory }),
       ...(unchecked === undefined ? {} : { unchecked }),
@@ -311,6 +321,9 @@ export function statusText(status: EnsembleStatus): string {
     if (refusal === undefined) return []
     return [`${memberText(refusal)} stays out because of its disk: ${shownName(refusal.reason)}`]
   })
+  const obstacles = members.flatMap(({ join }) =>
+    join === undefined ? [] : [`${memberText(join)} cannot join: ${shownName(join.reason)}.`],
+  )
   const diskLines = members.flatMap(({ disk }) => (disk === undefined ? [] : diskText(disk)))
   const shortages = members.flatMap(({ memory }) =>
     memory === undefined ? [] : [shortageText(memory)],
@@ -318,7 +331,7 @@ export function statusText(status: EnsembleStatus): string {
   return [
     ...lines,
     '',
-    ...new Set([...refusals, ...diskLines, ...shortages, ...uncheckedText(members)]),
+    ...new Set([...refusals, ...obstacles, ...diskLines, ...shortages, ...uncheckedText(members)]),
     ...(status.slow ?? []).map(findingText),
     ...observerGaps(members).map(text => `Not checked: ${shownName(text)}`),
     quorumText(status),

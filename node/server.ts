@@ -446,6 +446,7 @@ export class Server {
         historyMostBytes: bufferBytes,
       },
       state: stateOf(member),
+      observerMasterPort: quorum.observerMasterPort,
       mayHandOver: quorum.leader.autoHandOver,
       moveClients: percentage => {
         const { moveClientsWhenSlow: moved } = quorum

@@ -117,11 +117,14 @@ export function checkEnsemble({
     })
   }
   for (const status of members) {
-    const { isServing, isVoter, role, refusal } = status
+    const { isServing, isVoter, role, refusal, join } = status
     const name = capital(nameOf(status))
     if (!isServing && role !== UNLOCATED) {
       const isLast = isVoter && margin === 0
-      const text = `${name} does not serve (${refusal?.reason ?? role}).${isLast ? ' If one more voter fails, writes stop.' : ''}`
+      // On a shared machine, the AdminServer that answered may belong to another member.
+      const isOwn = join !== undefined && (status.id ?? join.id) === join.id
+      const why = isOwn ? `, because ${join.reason}` : ` (${refusal?.reason ?? role})`
+      const text = `${name} does not serve${why}.${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
         // If the member refuses to serve until an administrator runs a recovery, that is a problem
         // and not just a warning. The member may hold writes that the others lack.

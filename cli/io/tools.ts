@@ -15,14 +15,14 @@ import type { Tool } from './tool.ts'
 const STATUS_POLL_MS = 500
 
 /** Reads the AdminServer ports, either one for all members or one for each. */
-function adminPortsOf({ values }: CommandArgs): readonly number[] | undefined {
+function givenAdminPorts({ values }: CommandArgs): readonly number[] | undefined {
   const ports = values.get('admin-port')?.split(',')
   return ports?.map(port => integerOf('--admin-port', port, 1, 0xffff))
 }
 
 const ADMIN_PORTS = valued(
   'port,port',
-  'the AdminServer port, or one port for each member; default: from zoo.cfg, or 8080',
+  'the AdminServer port, or one port for each member; default: what the member says, or 8080',
 )
 
 /** The options that tell a command where to find the members. */
@@ -67,17 +67,17 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
         throw new CommandError('--wait does not work with --cluster', 'use `kubectl wait`')
       }
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
-      const { adminPortOf, ensembleStatus } = await import('./members/members.ts')
+      const { adminPortsOf, ensembleStatus } = await import('./members/members.ts')
       const { withUnlisted } = await import('./members/unlisted-observers.ts')
       const zooCfg = given.words[0]
-      const ports = adminPortsOf(given)
+      const ports = givenAdminPorts(given)
       const endMs = performance.now() + 1000 * integerOf('--wait', wait ?? '0', 0)
       let listed = await ensembleStatus(settings, zooCfg, ports)
       while (!allVotersServe(listed) && performance.now() < endMs && !signal.aborted) {
         await sleep(STATUS_POLL_MS)
         listed = await ensembleStatus(settings, zooCfg, ports)
       }
-      const status = await withUnlisted(listed, ports ?? [adminPortOf(zooCfg)])
+      const status = await withUnlisted(listed, adminPortsOf(listed.members, ports, zooCfg))
       const text = statusText(status)
       if (wait === undefined || allVotersServe(listed)) {
         return { text, json: status, exitCode: exitCodeOf(status) }
@@ -113,7 +113,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       const cluster = values.get('cluster')
       const source =
         cluster === undefined
-          ? await sources.serverSource(world.settings, words[0], adminPortsOf(given))
+          ? await sources.serverSource(world.settings, words[0], givenAdminPorts(given))
           : await sources.clusterSource(cluster, namespaceOf(given))
       return await top(given, source, world)
     },
@@ -142,7 +142,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     run: async (given, world) => {
       const { doctor } = await import('./members/doctor-command.ts')
-      return await doctor(given, world, adminPortsOf(given))
+      return await doctor(given, world, givenAdminPorts(given))
     },
   },
   expiries: {
@@ -156,7 +156,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     run: async (given, world) => {
       const { expiries } = await import('./members/expiries-command.ts')
-      return await expiries(given, world, adminPortsOf(given))
+      return await expiries(given, world, givenAdminPorts(given))
     },
   },
   migrate: {
@@ -169,7 +169,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 0],
     run: async (given, world) => {
       const { checkMigration } = await import('./members/migrate-command.ts')
-      return await checkMigration(given, world, adminPortsOf(given)?.[0])
+      return await checkMigration(given, world, givenAdminPorts(given)?.[0])
     },
   },
   health: {
@@ -188,7 +188,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     run: async (given, world) => {
       const { handOverCommand } = await import('./members/member-commands.ts')
-      return await handOverCommand(given, world, adminPortsOf(given))
+      return await handOverCommand(given, world, givenAdminPorts(given))
     },
   },
   rebalance: {
@@ -205,7 +205,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     run: async (given, world) => {
       const { rebalanceClients } = await import('./members/rebalance-command.ts')
-      return await rebalanceClients(given, world, adminPortsOf(given))
+      return await rebalanceClients(given, world, givenAdminPorts(given))
     },
   },
   recover: {
@@ -224,7 +224,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     run: async (given, world) => {
       const { recover } = await import('./members/recover-command.ts')
-      return await recover(given, world, adminPortsOf(given))
+      return await recover(given, world, givenAdminPorts(given))
     },
   },
   log: {

@@ -62,6 +62,8 @@ export interface ZabState {
   readonly setAside: readonly string[]
   readonly diskProblem: string | undefined
   readonly memoryProblem: string | undefined
+  /** The connection that keeps the member from joining the ensemble. */
+  readonly joinProblem: string | undefined
   /** The members and links that this member has found to be slow for a while. */
   readonly slow: readonly DelayFinding[]
 }
@@ -81,6 +83,7 @@ export function readZabState(
     setAside: asList(answer.set_aside, asText),
     diskProblem: asText(answer.disk_trouble),
     memoryProblem: asText(answer.memory_trouble),
+    joinProblem: asText(answer.join_trouble),
     slow: asList(answer.slow, asFinding),
   }
 }

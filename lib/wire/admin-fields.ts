@@ -35,6 +35,7 @@ export type ProblemFields = {
   set_aside?: readonly string[]
   disk_trouble?: string
   memory_trouble?: string
+  join_trouble?: string
 }
 
 /** The fields in the answer to the AdminServer's command `disks`. */

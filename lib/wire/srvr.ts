@@ -1,5 +1,12 @@
 /** Parses the answer to `srvr`. Servers allow this four-letter word by default. */
 
+/**
+ * A four-letter word that only zkcluster has. Like `srvr`, it is always allowed. Its answer is one
+ * line in the format of `srvr`, with the port of the member's AdminServer.
+ */
+export const ADMIN_PORT_WORD = 'admp'
+export const ADMIN_PORT_FIELD = 'Admin port'
+
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type Mode = (typeof MODES)[number]
 

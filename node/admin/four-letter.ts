@@ -8,6 +8,7 @@ import {
 } from '../../lib/base/java-format.ts'
 import { type Pieces, sorted } from '../../lib/base/slices.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
+import { ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
 import { AsciiLines, PIECE_LENGTH } from './ascii-lines.ts'
@@ -62,7 +63,7 @@ const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
 
 /** Whether these four bytes are a known command. Otherwise they are the length of a frame. */
 export function isFourLetterWord(text: string): boolean {
-  return WORDS.has(text)
+  return WORDS.has(text) || text === ADMIN_PORT_WORD
 }
 
 /** The words that clients may use, from `4lw.commands.whitelist`. */
@@ -97,6 +98,7 @@ export function handleFourLetterWord(
   whitelist: Whitelist,
   argument?: bigint,
 ): Pieces | typeof ARGUMENT_MISSING {
+  if (word === ADMIN_PORT_WORD) return [`${ADMIN_PORT_FIELD}: ${view.adminPort ?? 'none'}\n`]
   const known = WORDS.get(word)
   if (known === undefined || !whitelist.has(word)) {
     return [`${word} is not executed because it is not in the whitelist.\n`]

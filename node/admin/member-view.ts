@@ -97,6 +97,7 @@ export class MemberView implements AdminView {
   readonly metrics: Metrics
   readonly stats: ServerStats
   prometheus: PrometheusView | undefined = undefined
+  adminPort: number | undefined = undefined
   certificate: AdminView['certificate'] = () => undefined
   readonly snapshots: SnapshotOperations
   readonly shedConnections: AdminView['shedConnections']

@@ -99,13 +99,14 @@ const PENDING_DECISION =
 function problemFields(view: AdminView): ProblemFields {
   const { setAside, problem } = view.disk()
   const memoryProblem = view.memory().problem
-  const split = view.quorum()?.split
+  const { split, joinProblem } = view.quorum() ?? {}
   const fields: ProblemFields = {}
   if (split !== undefined) fields.split = split
   if (view.quorum()?.isChosen === true) fields.decision = PENDING_DECISION
   if (setAside.length > 0) fields.set_aside = setAside
   if (problem !== undefined) fields.disk_trouble = problem
   if (memoryProblem !== undefined) fields.memory_trouble = memoryProblem
+  if (joinProblem !== undefined) fields.join_trouble = joinProblem
   return fields
 }
 

@@ -27,6 +27,7 @@ const MEMBERS = parseMembership(
 /** By default member 2 follows member 3. */
 function viewOf(peer: Partial<PeerDescription>, changes: Partial<AdminView> = {}): AdminView {
   const ensemble = {
+    join: {},
     describe: () => ({
       id: 2,
       role: 'following',

@@ -35,6 +35,7 @@ export function quorumView(
     epoch: peer.epoch,
     observerMasterId: peer.role === 'observing' ? (peer.observerMaster ?? peer.leader) : undefined,
     refusal: peer.question?.text,
+    joinProblem: peer.question === undefined ? ensemble.join.problem : undefined,
     awaitsDecision: peer.question !== undefined && peer.question.kind !== 'id is in use',
     split: peer.split,
     isChosen: peer.isChosen,

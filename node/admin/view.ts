@@ -29,6 +29,8 @@ export interface AdminView {
    * a different format, and `srst` resets a different set of values.
    */
   readonly prometheus: PrometheusView | undefined
+  /** The port on which the AdminServer listens, if it runs. */
+  readonly adminPort?: number | undefined
 
   /** False while the member looks for a leader, synchronises or starts. */
   isServing(): boolean
@@ -468,6 +470,8 @@ export interface QuorumView {
   readonly observerMasterId: PeerId | undefined
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly refusal: string | undefined
+  /** The connection that keeps this member from joining the ensemble, and what to check. */
+  readonly joinProblem: string | undefined
   /** True if the member is waiting for an administrator, and `zk recover` would end that wait. */
   readonly awaitsDecision: boolean
   /**

@@ -51,6 +51,7 @@ export async function listenToHttp(
   const ownPort = config.admin.dashboard?.port
   const shared = ownPort === undefined ? gateway : undefined
   const admin = config.admin.enabled ? await startAdmin(member, pod, shared) : undefined
+  member.server.view.adminPort = admin?.port
   const dashboard =
     ownPort === undefined ? undefined : await startDashboard(member, gateway, ownPort)
   const http = [...metrics, admin, dashboard].filter(running => running !== undefined)

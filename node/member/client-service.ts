@@ -212,7 +212,7 @@ export class ClientService {
   }
 
   #awaitRole(): void {
-    this.#wait('role', ROLE_WAIT_MS, () => this.#disconnect('the change of leader takes too long'))
+    this.#wait('role', ROLE_WAIT_MS, () => this.#disconnect('this member is not in a quorum'))
   }
 
   #checkLease(): void {

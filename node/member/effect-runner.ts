@@ -101,6 +101,7 @@ export class EffectRunner {
         this.#notify(effect)
         return
       case 'connect':
+        this.#parts.join.onCall(effect)
         network.connect(effect)
         return
       case 'send':
@@ -115,6 +116,7 @@ export class EffectRunner {
       case 'close':
         this.#options.log.info('quorum link closed', {
           member: memberName(effect.member),
+          at: this.#parts.join.addressOf(effect.link),
           reason: effect.reason,
         })
         this.#parts.leases.closing(effect.link)
@@ -268,6 +270,7 @@ export class EffectRunner {
     const { log, network } = this.#options
     log.info('role', { role, leader, reason })
     this.#parts.onChange()
+    this.#parts.join.became(role)
     this.#parts.metrics.became(role)
     this.#parts.shared.became(role)
     this.#events.onRoleChange()
@@ -280,6 +283,7 @@ export class EffectRunner {
   #serve(effect: Extract<Effect, { do: 'serve' }>): void {
     this.#isExact = true
     if (effect.role === 'leading') this.#parts.leases.established()
+    this.#parts.join.served()
     this.#parts.metrics.served()
     if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {
       this.#options.network.listen('observerMaster')

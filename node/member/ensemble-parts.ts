@@ -9,6 +9,7 @@ import type { Input, LinkId } from '../zab/inputs.ts'
 import { Peer } from '../zab/peer.ts'
 import { ClientService } from './client-service.ts'
 import type { DiskTasks } from './disk-tasks.ts'
+import type { JoinWatch } from './join-watch.ts'
 import { Leases } from './leases.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 import { SharedResources } from './shared-resources.ts'
@@ -20,6 +21,7 @@ export interface EnsembleParts {
   readonly disk: DiskTasks
   readonly clients: ClientService
   readonly leases: Leases
+  readonly join: JoinWatch
   readonly measurements: Measurements
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics

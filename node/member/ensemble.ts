@@ -30,6 +30,7 @@ import type { Ack, DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { type EffectOptions, EffectRunner } from './effect-runner.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'
 import { InputQueue } from './input-queue.ts'
+import { JoinWatch } from './join-watch.ts'
 import { Leases } from './leases.ts'
 import { NetworkInputs } from './network-inputs.ts'
 import type { ObserverLink } from './ports.ts'
@@ -47,6 +48,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** Called when a disk operation has failed, after which the member must stop. */
   readonly onFatal: (error: StorageError) => void
   readonly treeLimits?: TreeLimitStore
+  readonly observerMasterPort?: number
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
   /**
@@ -64,6 +66,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
 export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   readonly shared: SharedResources
   readonly delayWatch: DelayWatch
+  readonly join: JoinWatch
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
   readonly #inputs = new InputQueue()
@@ -109,6 +112,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       limits: new VoterLimits(options.treeLimits),
       onTurn: options.onSnapshotTurn,
     })
+    this.join = new JoinWatch({ ...options, describe: () => this.#peer.describe() })
     this.delayWatch = new DelayWatch({
       ...options,
       me: zab.me,
@@ -131,6 +135,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       disk,
       clients: this.#clients,
       leases: this.#leases,
+      join: this.join,
       measurements: this.delayWatch.measurements,
       shared: this.shared,
       metrics: this.#metrics,

@@ -39,6 +39,7 @@ test('full disks stop writes only if the other synchronised voters are no quorum
 
 test('monitoring counts only synchronised voters as followers', () => {
   const ensemble = {
+    join: {},
     describe: () => leaderOf('ok ok ok behind ok observer observer'),
     roleSinceMs: 100,
     admin: { recoveryRefusal: () => undefined },

@@ -51,12 +51,14 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   onPeerUp(peer: PeerId): void {
+    this.#parts.join.onPeerUp(peer)
     this.#parts.measurements.onPeerUp(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerUp', peer })
   }
 
   onPeerDown(peer: PeerId): void {
+    this.#parts.join.onPeerDown(peer)
     this.#parts.measurements.onPeerDown(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerDown', peer })
@@ -67,15 +69,17 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   onConnected(attempt: number, link: LinkId): void {
+    this.#parts.join.onConnected(attempt, link)
     this.#parts.input({ on: 'connected', attempt, link })
   }
 
   onConnectFailed(attempt: number, reason: string): void {
-    this.#log.info('the leader cannot be reached', { reason })
+    this.#parts.join.onConnectFailed(attempt, reason)
     this.#parts.input({ on: 'connectFailed', attempt })
   }
 
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
+    this.#parts.join.onData(link)
     this.#parts.pipeline.turn(() => {
       this.#parts.leases.heard(link, this.#parts.pipeline.time.nowMs)
       for (let at = 0; at < packets.length; ) {
@@ -125,10 +129,12 @@ export class NetworkInputs implements NetworkEvents {
   onProgress(link: LinkId, incoming?: Database): void {
     if (incoming !== undefined && this.#comparison === undefined) this.#releaseTreeFor(incoming)
     this.#parts.pipeline.limits.pace.renew()
+    this.#parts.join.onData(link)
     this.#parts.input({ on: 'progress', link })
   }
 
   onPartOfPacket(link: LinkId): void {
+    this.#parts.join.onData(link)
     this.#parts.input({ on: 'progress', link })
   }
 
@@ -157,7 +163,8 @@ export class NetworkInputs implements NetworkEvents {
   onLinkDown(link: LinkId, reason: string): void {
     const { limits, memory } = this.#parts.pipeline
     const member = memberOn(this.#parts.peer, link)
-    this.#log.info('quorum link down', { member, reason })
+    this.#log.info('quorum link down', { member, at: this.#parts.join.addressOf(link), reason })
+    this.#parts.join.onLinkDown(link, reason)
     if (reason === BACKLOG_FULL && this.#parts.shared.onBacklogFull(link, memory.backlogMaxBytes)) {
       const { bytesPerSecond } = limits.pace
       this.#log.warn('heavy writers are slowed down until a voter has caught up', {

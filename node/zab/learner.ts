@@ -127,6 +127,12 @@ export class Learner {
     return this.#master?.learners ?? []
   }
 
+  /** Names the member that this learner connects to, for the log. */
+  get #source(): string {
+    const master = this.#servedBy
+    return master === undefined ? `leader ${this.leader}` : `observer master ${master}`
+  }
+
   get stance(): Stance {
     return { ...NO_STANCE, isServed: this.#watch.isServed, doubts: this.#watch.doubts }
   }
@@ -321,7 +327,7 @@ export class Learner {
     const waitMs = connectRetryMs[this.#attempts - 1]
     this.#attempt = -1
     if (waitMs === undefined || this.#isLeaderDown) {
-      this.#giveUp(`leader ${this.leader} cannot be reached`)
+      this.#giveUp(`${this.#source} cannot be reached`)
       return
     }
     const isTurnOver = this.#servedBy !== undefined && this.#attempts % this.#masters().length === 0
@@ -332,7 +338,7 @@ export class Learner {
   #onLinkDown(): void {
     this.#link = -1
     if (this.#phase !== 'registered') {
-      this.#giveUp(`the link to leader ${this.leader} broke`)
+      this.#giveUp(`the link to ${this.#source} broke`)
       return
     }
     // The leader has sent nothing yet, so treat this as a failed attempt to connect. A proxy or a
@@ -383,7 +389,7 @@ export class Learner {
     }
     if (name !== AlarmName.tick) return
     if (this.#silence.tick()) {
-      const reason = `leader ${this.leader} was silent too long (${this.#phase})`
+      const reason = `${this.#source} was silent too long (${this.#phase})`
       // With a short syncLimit, this happens before the voters have agreed that the leader failed.
       if (this.#servedBy === undefined) this.#core.leaveFailed(this.leader, reason)
       else this.#core.leave(reason)

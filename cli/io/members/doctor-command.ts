@@ -27,7 +27,7 @@ import { checkRoot } from '../../doctor/root.ts'
 import { checkQuotas, checkTree, type Servers, unlessDenied } from '../../doctor/znodes.ts'
 import { type MemberStatus, UNLOCATED } from '../../status.ts'
 import type { ToolWorld } from '../tool.ts'
-import { adminPortOf, ensembleStatus, portFor, tlsOf } from './members.ts'
+import { adminPortsOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import { withUnlisted } from './unlisted-observers.ts'
 
 /**
@@ -44,7 +44,7 @@ export async function doctor(
   const { settings } = world
   const tls = tlsOf(settings.options)
   const listed = await ensembleStatus(settings, zooCfg, adminPorts)
-  const ports = adminPorts ?? [adminPortOf(zooCfg)]
+  const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await withUnlisted(listed, ports)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(

@@ -7,7 +7,7 @@ import type { CommandArgs, Result } from '../../command.ts'
 import { expiriesText } from '../../expiries.ts'
 import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
-import { adminPortOf, ensembleStatus, portFor } from './members.ts'
+import { adminPortsOf, ensembleStatus, portFor } from './members.ts'
 
 const ROWS = '20'
 
@@ -17,19 +17,27 @@ export async function expiries(
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {
   const count = integerOf('--rows', values.get('rows') ?? ROWS, 1)
-  const { members } = await ensembleStatus(settings, zooCfg, adminPorts)
-  const ports = adminPorts ?? [adminPortOf(zooCfg)]
+  const { members, gap } = await ensembleStatus(settings, zooCfg, adminPorts)
+  const ports = adminPortsOf(members, adminPorts, zooCfg)
   const admins = members.map(({ server }, i) => {
     const { host } = parseAddresses(server).servers[0]!
     return printHostPort({ host, port: portFor(ports, i) })
   })
-  const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'expiries')))
+  // Members on one machine may have led to the same AdminServer. Only one of them is checked then.
+  const answers = await Promise.all(
+    admins.map(async (admin, i) =>
+      admins.indexOf(admin) === i ? await askAdmin(admin, 'expiries') : undefined,
+    ),
+  )
   const known = answers
     .filter(answer => answer?.['error'] === null)
     .filter(each => each !== undefined)
+  const match = values.get('match') ?? ''
   const report = {
-    expiries: expiryRows(known, values.get('match') ?? '').slice(0, count),
+    checked: known.length,
+    ...(gap !== undefined && { gap }),
+    expiries: expiryRows(known, match).slice(0, count),
     unchecked: [...new Set(admins.filter((_, i) => answers[i]?.['error'] !== null))],
   }
-  return { text: expiriesText(report), json: report, exitCode: known.length > 0 ? 0 : 1 }
+  return { text: expiriesText(report, match), json: report, exitCode: known.length > 0 ? 0 : 1 }
 }

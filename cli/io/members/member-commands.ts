@@ -10,7 +10,7 @@ import { environmentOf } from '../../../node/io/process/member-config.ts'
 import type { CommandArgs, Result } from '../../command.ts'
 import { integerOf } from '../../given.ts'
 import type { ToolWorld } from '../tool.ts'
-import { findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
+import { findAdminPorts, findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
 
 /**
  * Runs `zk health`. It checks the member of a given zoo.cfg, or else the servers that the user
@@ -46,8 +46,12 @@ export async function handOverCommand(
   const to = values.get('to')
   if (to !== undefined) integerOf('--to', to, 0)
   const lines: string[] = []
+  const findAdmins = async (): Promise<readonly string[]> => {
+    const ensemble = await findEnsemble(settings, undefined)
+    return adminsOf(ensemble, adminPorts ?? (await findAdminPorts(ensemble, settings)))
+  }
   const exitCode = await handOver({
-    admins: admins?.split(',') ?? adminsOf(await findEnsemble(settings, undefined), adminPorts),
+    admins: admins?.split(',') ?? (await findAdmins()),
     to,
     auth: adminAuth(settings),
     print: line => void lines.push(line),

@@ -17,7 +17,10 @@ import type { MemberReplies } from '../../status.ts'
 const SERVING_MS = 500
 const TEXT_MAX = 4000
 
-type Reports = Pick<MemberReplies, 'refusal' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'>
+type Reports = Pick<
+  MemberReplies,
+  'refusal' | 'join' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'
+>
 
 /**
  * Collects a member's reports about its problems. `srvr` is the member's answer to that four-letter
@@ -53,13 +56,15 @@ export async function reportsOf(
 }
 
 export function problemsOf(
-  { setAside, diskProblem, memoryProblem }: ZabState,
+  { setAside, diskProblem, memoryProblem, joinProblem }: ZabState,
   admin: string,
   id: number | undefined,
-): Pick<Reports, 'disk' | 'memory'> {
+): Pick<Reports, 'disk' | 'memory' | 'join'> {
   const trouble = shortened(diskProblem)
   const shortage = shortened(memoryProblem)
+  const obstacle = shortened(joinProblem)
   return {
+    ...(obstacle === undefined ? {} : { join: { admin, id, reason: obstacle } }),
     ...(setAside.length > 0 || trouble !== undefined
       ? { disk: { admin, id, setAside, trouble } }
       : {}),

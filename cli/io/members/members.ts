@@ -1,5 +1,6 @@
 /** Asks the members of an ensemble for their state. */
 
+import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
 import {
   type ConnectOptions,
@@ -32,11 +33,14 @@ import {
   UNLOCATED,
 } from '../../status.ts'
 import type { Settings } from '../settings.ts'
+import { askAdminPort } from './admin-ports.ts'
 import { locate, type MemberAddress } from './locate.ts'
 import { reportsOf } from './member-reports.ts'
 
 const CONNECT_MS = 3000
 const ADMIN_PORT = 8080
+/** How long a silent member may delay the search for the AdminServers. */
+const TELL_MS = 1000
 
 export interface MemberList {
   readonly members: readonly MemberAddress[]
@@ -57,7 +61,7 @@ export async function ensembleStatus(
   const { server, options } = settings
   const tls = tlsOf(options)
   const given = namedIn(server)
-  const first = await askAll(given, tls, adminPorts ?? [ADMIN_PORT])
+  const first = await askAll(given, tls, { given: adminPorts })
   const serving = first.filter(({ srvr }) => srvr !== '' && !saysNotServing(srvr))
   if (serving.length === 0) return judge(first, { gap: NOT_ALL })
   if (serving.every(({ srvr }) => isStandalone(srvr))) return judge(first)
@@ -71,7 +75,7 @@ export async function ensembleStatus(
   if (membership.members.length === 0) return judge(first)
   const listed = membersOf(membership, given[0]?.place.port)
   const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
-  const answers = await askAll(members, tls, adminPorts ?? [ADMIN_PORT], first)
+  const answers = await askAll(members, tls, { given: adminPorts }, first)
   // If none of the members in the ensemble's configuration can be reached, they aren't necessarily
   // down. Their names may be valid only inside the ensemble's network. So report only the servers
   // that the user named.
@@ -88,13 +92,14 @@ export async function ensembleStatus(
 async function statusByFile(
   ensemble: MemberList,
   settings: Settings,
-  adminPorts: readonly number[] = [ensemble.adminPort],
+  given: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
-  const { hasGroups } = ensemble
+  const { hasGroups, adminPort: usual } = ensemble
+  const adminPorts = given ?? [usual]
   const { options } = settings
   const members = await locateConfigured(ensemble.members, settings, adminPorts)
   const tls = tlsOf(options)
-  const answers = await askAll(members, tls, adminPorts)
+  const answers = await askAll(members, tls, { given, usual })
   const filed = judge(answers, { hasGroups })
   // Ask the leader if the file lists it. Otherwise ask a follower or an observer, which have the
   // same configuration.
@@ -110,7 +115,7 @@ async function statusByFile(
     added.length === 0
       ? members
       : await locateConfigured([...members, ...added], settings, adminPorts)
-  const ports = added.map((_, i) => portFor(adminPorts, members.length + i))
+  const ports = { given: given && added.map((_, i) => portFor(given, members.length + i)), usual }
   return judge([...answers, ...(await askAll(all.slice(members.length), tls, ports))], {
     hasGroups: stated.groups.length > 0,
     voterIds: votersOf(stated).map(({ id }) => id),
@@ -279,10 +284,31 @@ export async function askSrvr(
 }
 
 /**
- * Returns the default port of the AdminServers. It is read from the file `zooCfg` if that is given.
+ * Returns the ports of the members' AdminServers, for `portFor`. The ports that the user has given
+ * come first, then what each member has told, and then the port in `zooCfg` or the default.
  */
-export function adminPortOf(zooCfg: string | undefined): number {
-  return zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
+export function adminPortsOf(
+  members: readonly { readonly adminPort?: number | undefined }[],
+  given: readonly number[] | undefined,
+  zooCfg: string | undefined,
+): readonly number[] {
+  if (given !== undefined) return given
+  const usual = zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
+  return members.map(({ adminPort }) => adminPort ?? usual)
+}
+
+/** Like `adminPortsOf`, for members that haven't been queried yet. */
+export async function findAdminPorts(
+  { members, adminPort }: MemberList,
+  { options }: Settings,
+): Promise<readonly number[]> {
+  const tls = tlsOf(options)
+  return await Promise.all(
+    members.map(async ({ place }) => {
+      const told = askSrvr(place, tls).then(({ text }) => askAdminPort(place, tls, text))
+      return (await Promise.race([told, pause(TELL_MS, undefined, { ref: false })])) ?? adminPort
+    }),
+  )
 }
 
 /**
@@ -290,6 +316,13 @@ export function adminPortOf(zooCfg: string | undefined): number {
  */
 export function portFor(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
+}
+
+interface AdminPorts {
+  /** The ports that the user has given. Without them, each member is asked for its port. */
+  readonly given: readonly number[] | undefined
+  /** The port of a member that doesn't tell its own. */
+  readonly usual?: number
 }
 
 /**
@@ -300,7 +333,7 @@ export function portFor(ports: readonly number[], index: number): number {
 async function askAll(
   members: readonly MemberAddress[],
   tls: TlsOptions | undefined,
-  adminPorts: readonly number[] | undefined,
+  adminPorts: AdminPorts | undefined,
   earlier: readonly MemberReplies[] = [],
 ): Promise<readonly MemberReplies[]> {
   return await Promise.all(
@@ -317,8 +350,11 @@ async function askAll(
       const silent = earlier.find(({ server, srvr }) => server === name && srvr === '')
       if (silent !== undefined) return { ...silent, id, isVoter }
       const { text, reason } = await askSrvr(place, tls)
-      const reports = adminPorts && (await reportsOf(place, portFor(adminPorts, i), text, tls))
-      const answer = { id, server: name, isVoter, srvr: text, ...reports }
+      const { given, usual = ADMIN_PORT } = adminPorts ?? { given: [] }
+      const adminPort = given === undefined ? await askAdminPort(place, tls, text) : undefined
+      const port = portFor(given ?? [adminPort ?? usual], i)
+      const reports = adminPorts && (await reportsOf(place, port, text, tls))
+      const answer = { id, server: name, isVoter, srvr: text, adminPort, ...reports }
       return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),
   )

@@ -24,7 +24,7 @@ import { integerOf } from '../../given.ts'
 import { type RebalancePorts, rebalance } from '../../rebalance.ts'
 import type { ToolWorld } from '../tool.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortOf, ensembleStatus, portFor } from './members.ts'
+import { adminPortsOf, ensembleStatus, portFor } from './members.ts'
 
 /** `host:port` of the AdminServer, by the id of its member. */
 type Admins = ReadonlyMap<number, string>
@@ -47,7 +47,7 @@ export async function rebalanceClients(
   const { settings, signal, terminal } = world
   const named = values.get('members')?.split(',')
   const chosen = named?.map(id => integerOf('--members', id, 0))
-  const admins = await findAdmins(world, zooCfg, adminPorts ?? [adminPortOf(zooCfg)])
+  const admins = await findAdmins(world, zooCfg, adminPorts)
   const ids = [...new Set(chosen ?? admins.keys())].sort((a, b) => a - b)
   const unknown = ids.find(id => !admins.has(id))
   if (unknown !== undefined) {
@@ -84,9 +84,10 @@ function adviceFor(refusal: string): string {
 async function findAdmins(
   { settings, terminal }: ToolWorld,
   zooCfg: string | undefined,
-  ports: readonly number[],
+  given: readonly number[] | undefined,
 ): Promise<Admins> {
-  const { members, gap, split } = await ensembleStatus(settings, zooCfg, ports)
+  const { members, gap, split } = await ensembleStatus(settings, zooCfg, given)
+  const ports = adminPortsOf(members, given, zooCfg)
   if (split !== undefined) throw new CommandError(shownName(split))
   if (!members.some(({ isServing }) => isServing)) {
     throw new CommandError('No member serves', '`zk status` shows the reasons')
@@ -125,7 +126,7 @@ async function findAdmin(
   host: string,
   ports: readonly number[],
 ): Promise<string | undefined> {
-  const admins = ports.map(port => printHostPort({ host, port }))
+  const admins = [...new Set(ports)].map(port => printHostPort({ host, port }))
   const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'zabstate')))
   return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
 }

@@ -18,6 +18,7 @@ import { LiveFeed } from './live-feed.ts'
 import { locate, type MemberAddress } from './locate.ts'
 import {
   askSrvr,
+  findAdminPorts,
   findEnsemble,
   locateConfigured,
   type MemberList,
@@ -37,6 +38,9 @@ export interface TopSource {
   search(signal: AbortSignal): Promise<void>
 }
 
+/** The members, with the ports of their AdminServers. */
+type Located = MemberList & { readonly ports: readonly number[] }
+
 /**
  * Finds the members, and returns a source for their load figures. The figures of all members
  * normally come from one member's `/live` feed. If no member offers that feed, or if the feed's
@@ -47,14 +51,15 @@ export async function serverSource(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<TopSource> {
-  const find = async (settings: Settings): Promise<MemberList> => {
+  const find = async (settings: Settings): Promise<Located> => {
     const found = await findEnsemble(settings, zooCfg)
     const ports = adminPorts ?? [found.adminPort]
     const members =
       zooCfg === undefined
         ? locate(found.members, settings, i => portFor(ports, i))
         : locateConfigured(found.members, settings, ports)
-    return { ...found, members: await members }
+    const located = { ...found, members: await members }
+    return { ...located, ports: adminPorts ?? (await findAdminPorts(located, settings)) }
   }
   let ensemble = await find(settings)
   let feed: LiveFeed | undefined
@@ -62,7 +67,7 @@ export async function serverSource(
     const members = feed?.members
     return members?.every(isMeasured) === true ? members : undefined
   }
-  const portOf = (i: number): number => portFor(adminPorts ?? [ensemble.adminPort], i)
+  const portOf = (i: number): number => portFor(ensemble.ports, i)
   const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
     printHostPort({ host, port: portOf(i) })
   let finding: Promise<readonly UnlistedObserver[]> | undefined
@@ -71,9 +76,9 @@ export async function serverSource(
    * refresh of the screen, so that a removed observer isn't shown as failed.
    */
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
-    const { members, adminPort } = ensemble
+    const { members, ports } = ensemble
     const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
-    finding ??= findUnlisted(voters, members, adminPorts ?? [adminPort]).finally(() => {
+    finding ??= findUnlisted(voters, members, ports).finally(() => {
       finding = undefined
     })
     return finding

@@ -52,7 +52,7 @@ export async function findUnlisted(
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
   return await Promise.all(
     unlistedObservers(connected, listed).map(async ({ id, host }) => {
-      const admins = ports.map(port => printHostPort({ host, port }))
+      const admins = [...new Set(ports)].map(port => printHostPort({ host, port }))
       const ids = await Promise.all(admins.map(admin => idAt(admin, limitMs)))
       return { id, host, admin: admins[ids.indexOf(id)] }
     }),

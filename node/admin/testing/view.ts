@@ -92,6 +92,7 @@ export const FAKE_QUORUM: QuorumView = {
   leaderAddress: '127.0.0.1',
   observerMasterId: undefined,
   refusal: undefined,
+  joinProblem: undefined,
   awaitsDecision: false,
   split: undefined,
   isChosen: false,

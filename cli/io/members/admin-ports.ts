@@ -1,0 +1,30 @@
+/** Asks members for the ports of their AdminServers, so that users needn't list them. */
+import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import {
+  ADMIN_PORT_FIELD,
+  ADMIN_PORT_WORD,
+  saysNotServing,
+  srvrField,
+} from '../../../lib/wire/srvr.ts'
+
+/** Servers that don't know the word log a warning each time, so they are asked only once. */
+const withoutWord = new Set<string>()
+
+/**
+ * Returns the port of a member's AdminServer, or undefined if the member doesn't tell it. `srvr` is
+ * the member's answer to that word, which names its version unless it doesn't serve.
+ */
+export async function askAdminPort(
+  place: HostPort,
+  tls: TlsOptions | undefined,
+  srvr: string,
+): Promise<number | undefined> {
+  const name = printHostPort(place)
+  const knowsWord = /-zkcluster-(?!0\.[0-5]\.)/.test(srvr)
+  if (!knowsWord && (!saysNotServing(srvr) || withoutWord.has(name))) return undefined
+  const { text } = await askWord({ ...place, address: place.host, name }, ADMIN_PORT_WORD, tls)
+  if (text === '') withoutWord.add(name)
+  const port = Number(srvrField(text, ADMIN_PORT_FIELD))
+  return Number.isInteger(port) && port > 0 && port <= 0xffff ? port : undefined
+}
