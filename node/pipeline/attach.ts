@@ -30,6 +30,28 @@ export function refuseSession(
   connection.endAfterFlush('invalid session')
 }
 
+/**
+ * Refuses a session that has ended or is being closed. The client learns of the expiry only after
+ * the session's ephemeral znodes are gone. Otherwise it could open a new session, find its old
+ * znodes still there, and lose them a moment later.
+ */
+export function refuseWhenEnded(
+  pipeline: Pipeline,
+  connection: Connection,
+  wanted: Pick<Session, 'id' | 'timeoutMs'>,
+  reason: string,
+): void {
+  const { id } = wanted
+  if (!pipeline.database.sessions.has(id) || pipeline.ports.ensemble?.isLeaseOverdue === true) {
+    refuseSession(pipeline, connection, id, reason)
+    return
+  }
+  const { awaitingEnd } = pipeline.sessions
+  awaitingEnd.get(id)?.close('its session is being attached by another connection')
+  awaitingEnd.set(id, connection)
+  connection.wanted = wanted
+}
+
 /** Tells the client that its session exists, and starts reading its next frames. */
 export function attach(
   pipeline: Pipeline,

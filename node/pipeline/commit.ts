@@ -11,7 +11,7 @@ import { readTxn, type SingleTxn, type Txn, type TxnBody } from '../../lib/wire/
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Applied } from '../tree/database.ts'
 import type { Entry } from '../zab/inputs.ts'
-import { attach } from './attach.ts'
+import { attach, refuseSession } from './attach.ts'
 import { auditCommit } from './audit.ts'
 import type { Connection } from './connection.ts'
 import { isHugeMulti, txnWeight, UNWEIGHED_BYTES } from './limits/lanes.ts'
@@ -26,7 +26,14 @@ import {
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { nextNeedsRoom, REQUESTS_PER_CHECK, serveDeferred } from './receive.ts'
-import { beginReply, countReply, endReply, observeLatency, sendHeader } from './replies.ts'
+import {
+  beginReply,
+  closeIfEnding,
+  countReply,
+  endReply,
+  observeLatency,
+  sendHeader,
+} from './replies.ts'
 import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
 
 const entryReader = new Reader(undefined, ANY_FIELD, true)
@@ -181,8 +188,8 @@ function writeResult(
 }
 
 /**
- * After a closeSession, forgets the session, and closes any connection that is still attached to
- * it.
+ * After a closeSession, forgets the session, closes any connection that is still attached to it,
+ * and answers a client that wants to resume it.
  */
 function settleSession(pipeline: Pipeline, txn: Txn, connection: Connection | undefined): void {
   if (txn.body.type !== OpCode.closeSession) return
@@ -190,6 +197,9 @@ function settleSession(pipeline: Pipeline, txn: Txn, connection: Connection | un
   const attached = pipeline.sessions.attached.get(txn.clientId)
   if (attached !== undefined && attached !== connection) attached.close('its session expired')
   pipeline.whereabouts.forget(txn.clientId)
+  const returned = pipeline.sessions.awaitingEnd.get(txn.clientId)
+  pipeline.sessions.awaitingEnd.delete(txn.clientId)
+  if (returned?.isOpen === true) refuseSession(pipeline, returned, txn.clientId, 'expired')
 }
 
 function answer(
@@ -211,7 +221,9 @@ function answer(
     pipeline.wake(connection)
     return
   }
-  if (failureOf(txn.body)?.err === ErrorCode.sessionMoved) {
+  const err = failureOf(txn.body)?.err
+  if (err === ErrorCode.sessionExpired && closeIfEnding(pipeline, connection)) return
+  if (err === ErrorCode.sessionMoved) {
     // The client never gets this error. Its session has moved to another member, so the old
     // connection is just closed (client.md "Error codes").
     connection.close('its session has moved to another member')

@@ -4,7 +4,7 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type ConnectRequest, connectRequest } from '../../lib/wire/records/proto.ts'
 import { isPasswordOf } from '../sessions/ids.ts'
 import { LOCAL_OWNER } from '../sessions/tracker.ts'
-import { attach, refuseSession } from './attach.ts'
+import { attach, refuseSession, refuseWhenEnded } from './attach.ts'
 import { type Connection, Phase } from './connection.ts'
 import type { WantedSession } from './limits/connection-throttle.ts'
 import { openLocalSession, reattachLocal } from './local-sessions.ts'
@@ -172,7 +172,8 @@ export function reattachHere(
 ): void {
   const known = pipeline.sessions.global.get(id)
   if (known === undefined || known.isClosing) {
-    refuseSession(pipeline, connection, id, 'unknown or expired')
+    pipeline.closer?.hurry(id)
+    refuseWhenEnded(pipeline, connection, { id, timeoutMs }, 'unknown or expired')
     return
   }
   known.owner = LOCAL_OWNER

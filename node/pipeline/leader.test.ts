@@ -87,12 +87,15 @@ test('a session that is unknown or closing cannot be continued anywhere', () => 
   const { member, revalidated } = memberAs('leader')
   const client = member.connect()
   client.ask(OpCode.closeSession)
-  for (const id of [ID, client.session!]) {
+  const attempts = [ID, client.session!].map(id => {
     assert.equal(revalidated(id, true), false)
     const again = member.open()
     again.reattach(id)
-    assert.deepEqual([again.session, client.isOpen], [0n, true])
-  }
+    return again
+  })
+  assert.ok(client.isOpen)
+  member.settle()
+  for (const { session } of attempts) assert.equal(session, 0n)
 })
 
 test('the leader remembers each link that may serve a session, and its successor distrusts all', () => {

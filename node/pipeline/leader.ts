@@ -88,7 +88,7 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
   if (isValid) {
     const heardAtMs = Math.max(session.heardAtMs, pipeline.time.nowMs - agoMs)
     pipeline.sessions.global.add(id, timeoutMs, heardAtMs).heardOn(link)
-  }
+  } else pipeline.closer?.hurry(id)
   if (isValid && isMove) {
     session.owner = link
     // The session has moved to the learner, so any connection that it still has on the leader is

@@ -16,7 +16,7 @@ import {
 } from '../../lib/wire/records/quorum.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { Session } from '../sessions/tracker.ts'
-import { attach, refuseSession } from './attach.ts'
+import { attach, refuseWhenEnded } from './attach.ts'
 import { serveWaiting } from './commit.ts'
 import { type Connection, Phase } from './connection.ts'
 import { UNWEIGHED_BYTES } from './limits/lanes.ts'
@@ -53,7 +53,8 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
   if (open.connection.phase !== Phase.attaching) return
   if (!answer.isValid) {
-    refuseSession(pipeline, open.connection, open.id, 'the leader does not know it')
+    const { connection, id, timeoutMs } = open
+    refuseWhenEnded(pipeline, connection, { id, timeoutMs }, 'the leader does not know it')
     return
   }
   pipeline.sentToLeader.revalidated(open.connection, packet.zxid)

@@ -122,6 +122,8 @@ export interface Closer {
    * session has to wait.
    */
   close(id: SessionId, close: () => void): boolean
+  /** Lets a waiting session go first, because its client has returned. */
+  hurry(id: SessionId): void
 }
 
 /** Information about the member's previous role, which is needed when the role changes. */

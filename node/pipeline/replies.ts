@@ -1,7 +1,7 @@
 /** Writes replies into a connection's output (client.md "Headers and order"). */
 import type { Summary } from '../../lib/base/metrics.ts'
 import { copyOf } from '../../lib/wire/byte-pool.ts'
-import type { ErrorCode } from '../../lib/wire/errors.ts'
+import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Reader } from '../../lib/wire/reader.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Connection } from './connection.ts'
@@ -38,6 +38,17 @@ export function endReply(out: Writer, mark: number, err: number): void {
   out.endFrame(mark)
 }
 
+/**
+ * Closes the connection if its session is still in the database, and returns whether it did. Call
+ * this before answering a request with SessionExpired, which some clients take as the end of their
+ * session. The client then reconnects, and learns of the expiry once its ephemeral znodes are gone.
+ */
+export function closeIfEnding({ database }: Pipeline, connection: Connection): boolean {
+  if (!database.sessions.has(connection.sessionId)) return false
+  connection.close('its session is being closed')
+  return true
+}
+
 /** Sends a reply that is only a header. */
 export function sendHeader(
   pipeline: Pipeline,
@@ -46,6 +57,7 @@ export function sendHeader(
   zxid: bigint,
   err: number,
 ): void {
+  if (err === ErrorCode.sessionExpired && closeIfEnding(pipeline, connection)) return
   const out = connection.out()
   const known = err === 0 ? err : pipeline.limits.sessions.knownTo(connection, err as ErrorCode)
   out.int(REPLY_HEADER_BYTES).int(xid).long(zxid).int(known)

@@ -94,13 +94,15 @@ export function useDatabase(pipeline: Pipeline, database: Database): void {
  * Stops waiting for this member's own proposals, and for answers from the leader. Connections that
  * stay open keep their pending requests.
  */
-function forgetRequests({ leaderSyncs, limits, proposed, sentToLeader }: Pipeline): void {
+function forgetRequests(pipeline: Pipeline): void {
+  const { leaderSyncs, limits, proposed, sentToLeader, sessions } = pipeline
   for (let own = proposed.shift(); own !== undefined; own = proposed.shift()) {
     own.isAbandoned = true
     limits.answered(own)
   }
   sentToLeader.end()
   leaderSyncs.clear()
+  sessions.awaitingEnd.clear()
 }
 
 /**

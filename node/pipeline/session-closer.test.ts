@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { expireSessions } from './expiry.ts'
+import { proposeCloseSession } from './prepare.ts'
 import { CLOSED_AT_ONCE_MAX, SESSIONS_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
@@ -135,14 +136,16 @@ test('under the next leader, a session that has lost znodes cannot continue', {
   closer.stop()
   ensemble.killLeader(0, 1)
   lead(ensemble.leader)
-  for (const member of ensemble.members) {
+  const attempts = ensemble.members.map(member => {
     const again = member.open()
     again.reattach(client.session!, { timeOut: 10_000 })
     ensemble.settle()
-    assert.ok(again.isEnded && !member.pipeline.sessions.attached.has(client.session!))
-  }
+    assert.ok(!member.pipeline.sessions.attached.has(client.session!))
+    return again
+  })
   ensemble.advance(2000)
   finish(ensemble)
+  for (const { isEnded, session } of attempts) assert.deepEqual([isEnded, session], [true, 0n])
 })
 
 test('a read does not wait for its turn while the closeSession behind it is put off', () => {
@@ -181,5 +184,76 @@ for (const where of ['the leader', 'a learner', 'a learner that becomes the lead
     ensemble.settle()
     finish(ensemble)
     for (const { replies } of clients) assert.equal(replies.map(({ xid }) => xid).join(), '1,2')
+  })
+}
+
+/** Returns the last of so many owners that its closeSession has to wait. All have expired. */
+function expireTogether(ensemble: TestEnsemble): TestClient {
+  const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 20 }, () => owner(ensemble, 0, 1))
+  for (const client of clients) client.cut()
+  ensemble.advance(20_000)
+  ensemble.advance(0)
+  assert.equal(ensemble.leader.undelivered, SESSIONS_AT_ONCE_MAX)
+  return clients.at(-1)!
+}
+
+function comeBack(ensemble: TestEnsemble, at: number, { session }: TestClient): TestClient {
+  const again = ensemble.members[at]!.open()
+  again.reattach(session!, { timeOut: 10_000 })
+  ensemble.pumpLeader(1, Number.POSITIVE_INFINITY)
+  ensemble.pump(1, Number.POSITIVE_INFINITY)
+  return again
+}
+
+for (const [at, where] of ['the leader', 'a learner'].entries()) {
+  test(`${where} reports an expiry only when the session's znodes are gone`, () => {
+    const ensemble = new TestEnsemble(1)
+    lead(ensemble.leader)
+    const client = expireTogether(ensemble)
+    const [impatient, again] = [comeBack(ensemble, at, client), comeBack(ensemble, at, client)]
+    assert.deepEqual([impatient.isOpen, impatient.session], [false, undefined])
+    assert.deepEqual([again.isOpen, again.session], [true, undefined])
+    // The closer's timer hasn't fired, so only this session has overtaken the queue.
+    ensemble.settle()
+    assert.equal(again.session, 0n)
+    assert.equal(again.member.database.tree.ephemerals.countOf(client.session!), 0)
+    finish(ensemble)
+    const closes = ensemble.history.filter(({ type }) => type === OpCode.closeSession)
+    assert.equal(closes.length, SESSIONS_AT_ONCE_MAX + 20)
+  })
+
+  test(`${where} reports the expiry of a large session only after its last batch`, () => {
+    const ensemble = new TestEnsemble(1)
+    lead(ensemble.leader)
+    const client = owner(ensemble, 0, CLOSED_AT_ONCE_MAX + 1)
+    client.cut()
+    ensemble.advance(20_000)
+    const again = comeBack(ensemble, at, client)
+    step(ensemble)
+    assert.deepEqual([again.isOpen, again.session], [true, undefined])
+    finish(ensemble)
+    assert.equal(again.session, 0n)
+  })
+
+  test(`a client that waits at ${where} keeps its session if the closeSession is lost`, () => {
+    const ensemble = new TestEnsemble(1)
+    const closer = lead(ensemble.leader)
+    const client = expireTogether(ensemble)
+    const again = comeBack(ensemble, at, client)
+    closer.stop()
+    ensemble.killLeader(0)
+    ensemble.settle()
+    assert.equal(again.session, client.session)
+  })
+
+  test(`at ${where}, no request fails with SessionExpired while the znodes exist`, () => {
+    const ensemble = new TestEnsemble(1)
+    lead(ensemble.leader)
+    const client = owner(ensemble, at, CLOSED_AT_ONCE_MAX + 1)
+    const { pipeline } = ensemble.leader
+    pipeline.turn(() => proposeCloseSession(pipeline, client.session!))
+    client.create('/late')
+    ensemble.settle()
+    assert.deepEqual([client.isOpen, client.last.err], [false, ErrorCode.ok])
   })
 }

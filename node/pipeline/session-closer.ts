@@ -54,7 +54,7 @@ export class SessionCloser implements Closer {
   readonly #pipeline: Pipeline
   readonly #timers: Pick<Timers, 'after'>
   readonly #queue = new Ring<Closing>()
-  readonly #queued = new Set<SessionId>()
+  readonly #queued = new Map<SessionId, Closing>()
   #alarm: Alarm | undefined = undefined
   /** The numbers of deletions and of closed sessions in flight, and the zxid of the last one. */
   #inFlight = 0
@@ -71,12 +71,23 @@ export class SessionCloser implements Closer {
     // that request is closed anyway when the session ends.
     if (this.#queued.has(id)) return false
     if (this.#closeAtOnce(id, close)) return true
-    this.#queued.add(id)
+    const closing = { id, close, isRecorded: false }
+    this.#queued.set(id, closing)
     const session = this.#pipeline.sessions.global.get(id)
     if (session !== undefined) session.isClosing = true
-    this.#queue.push({ id, close, isRecorded: false })
+    this.#queue.push(closing)
     this.#alarm ??= this.#timers.after(POLL_MS, this.#step)
     return false
+  }
+
+  /**
+   * Closes a queued session now, unless it has too many znodes for that. Its client then needn't
+   * wait for thousands of other sessions. And an Apache learner reports the expiry as soon as it has
+   * our answer, so the closeSession must be proposed before the client's next session.
+   */
+  hurry(id: SessionId): void {
+    const closing = this.#queued.get(id)
+    if (closing !== undefined && this.#closeAtOnce(id, closing.close, true)) this.#queued.delete(id)
   }
 
   /**
@@ -91,7 +102,8 @@ export class SessionCloser implements Closer {
     const queue = this.#queue
     this.#pipeline.turn(() => {
       for (let next = queue.peek(); next !== undefined; next = queue.peek()) {
-        if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)
+        if (this.#queued.get(next.id) !== next) queue.shift()
+        else if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)
         else if (this.#inFlight + this.#sessionsInFlight > 0) return
         // Delete some znodes of this large session. Then move the session to the back of the queue,
         // so that it doesn't hold up the other sessions.
@@ -101,10 +113,10 @@ export class SessionCloser implements Closer {
     this.#alarm = queue.length === 0 ? undefined : this.#timers.after(POLL_MS, this.#step)
   }
 
-  #closeAtOnce(id: SessionId, close: () => void): boolean {
+  #closeAtOnce(id: SessionId, close: () => void, isUrgent = false): boolean {
     const { database } = this.#pipeline
     if (database.lastZxid >= this.#untilZxid) this.#inFlight = this.#sessionsInFlight = 0
-    if (this.#sessionsInFlight >= SESSIONS_AT_ONCE_MAX) return false
+    if (this.#sessionsInFlight >= SESSIONS_AT_ONCE_MAX && !isUrgent) return false
     const count = weightOf(database.tree, id)
     if (this.#inFlight + count > CLOSED_AT_ONCE_MAX) return false
     close()

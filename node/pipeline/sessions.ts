@@ -18,6 +18,11 @@ export class Sessions {
   /** Sessions that no other member knows. */
   local: SessionTracker
   readonly attached: Map<SessionId, Connection> = new Map()
+  /**
+   * The connections that want to resume a session which is being closed. They are told that it has
+   * expired once its closeSession is applied.
+   */
+  readonly awaitingEnd: Map<SessionId, Connection> = new Map()
   readonly #clock: Clock
   readonly #tickTimeMs: number
   #nextId: SessionId

@@ -103,8 +103,7 @@ export interface Witness {
   onAnswer(answer: Answer): void
   /**
    * A session is over. `isClosed`: a member confirmed that the client has closed it. Otherwise a
-   * member did not know it any more. That may be a leader which proposed the end and then lost its
-   * quorum, and the next leader lets the session expire once more.
+   * member did not know it any more.
    */
   onSessionEnd(session: bigint, isClosed: boolean): void
 }

@@ -10,6 +10,13 @@ export const SERVICE: readonly Mutant[] = [
       void Promise.resolve().then(() => watcher.notify(late, late.length))`,
   },
   {
+    name: 'an expiry is reported while the session is still being closed',
+    file: 'node/pipeline/attach.ts',
+    find: '!pipeline.database.sessions.has(id) ||',
+    replace: 'true ||',
+    scene: 'clients return while many sessions expire',
+  },
+  {
     name: 'a shared value outlives a setData',
     file: 'node/tree/znodes.ts',
     find: 'this.replies.valueChanged(id)',

@@ -5,6 +5,7 @@ import { Conduct } from './conduct.ts'
 import { Ephemerals } from './ephemerals.ts'
 import { EqualTrees } from './equal-trees.ts'
 import { Existence } from './existence.ts'
+import { ExpiredLast } from './expired-last.ts'
 import { Linearizable } from './linearizable.ts'
 import { LogsKept } from './logs-kept.ts'
 import { Multis } from './multis.ts'
@@ -38,6 +39,7 @@ export function allProperties(clients: () => readonly Client[]): Property[] {
     new Ephemerals(),
     new TimeOuts(),
     new ToldFirst(clients),
+    new ExpiredLast(clients),
     new OnDisks(),
     new Promises(),
     new LogsKept(),

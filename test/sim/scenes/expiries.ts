@@ -1,11 +1,12 @@
-/** The leader's log says whose session has expired, and why. */
+/** Sessions expire. The leader's log says whose and why, and returning clients are told in time. */
 import { invariant } from '../../../lib/base/invariant.ts'
+import { SESSIONS_AT_ONCE_MAX } from '../../../node/pipeline/session-closer.ts'
 import type { Client } from '../clients/client.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { calmDown, cutOff, DIRECT, MASTERS, vanish, withLocks } from './lease-stage.ts'
 import type { Scene } from './scene.ts'
-import { leaderOf, listen, members, others } from './stage.ts'
+import { leaderOf, listen, members, others, slowLog } from './stage.ts'
 
 type Loss = (client: Client, member: Machine, ensemble: Ensemble) => void
 
@@ -44,9 +45,32 @@ async function explainsEachLoss(ensemble: Ensemble): Promise<void> {
   }
 }
 
+/** More sessions expire than are closed at once, and their clients return during the batches. */
+async function returnDuringMassExpiry(ensemble: Ensemble): Promise<void> {
+  const { clients, machines, workload } = ensemble
+  const expiries = listen(leaderOf(ensemble), 'session expired')
+  const sessions = clients.map(({ session }) => session)
+  workload.isOn = false
+  for (const machine of machines) slowLog(machine, 100)
+  for (const client of clients) vanish(client)
+  await ensemble.until('the sessions expire', () => expiries.length > SESSIONS_AT_ONCE_MAX)
+  for (const client of clients) {
+    client.canConnect = true
+    client.socket?.break()
+  }
+  await ensemble.until('all are connected again', () => clients.every(each => each.isConnected))
+  const renewed = clients.filter(({ session }, i) => session !== sessions[i]).length
+  invariant(renewed > SESSIONS_AT_ONCE_MAX, 'the expired clients have new sessions')
+  await ensemble.rest()
+}
+
 const size = members(3, 1)
 
 export const EXPIRIES: readonly Scene[] = [
+  withLocks('clients return while many sessions expire', returnDuringMassExpiry, {
+    size: { ...size, clients: SESSIONS_AT_ONCE_MAX + 30 },
+    seeds: 1,
+  }),
   withLocks('each expiry is explained', explainsEachLoss, { size, settings: DIRECT, seeds: 1 }),
   withLocks('each expiry is explained, with observer masters', explainsEachLoss, {
     size,
