@@ -45,6 +45,32 @@ interface EffectEvents {
   readonly onRecovered: () => void
 }
 
+/**
+ * The effects that needn't wait for the `CommitBacklog` to be applied. They are the steady traffic
+ * between members, and none of them assumes that the tree is up to date. Before any other effect,
+ * such as a change of role or a snapshot for a learner, the backlog is applied in one piece.
+ */
+const BESIDE_BACKLOG: ReadonlySet<Effect['do']> = new Set([
+  'acked',
+  'answered',
+  'answerPing',
+  'append',
+  'askOracle',
+  'clearAlarm',
+  'connect',
+  'count',
+  'deliver',
+  'forwarded',
+  'note',
+  'notify',
+  'remember',
+  'send',
+  'setAlarm',
+  'stopProposing',
+  'synced',
+  'touch',
+])
+
 export class EffectRunner {
   readonly #parts: EnsembleParts
   readonly #options: EffectOptions
@@ -96,6 +122,8 @@ export class EffectRunner {
   execute(effect: Effect): void {
     const { network } = this.#options
     const { pipeline, disk, metrics } = this.#parts
+    const { commits } = pipeline
+    if (commits.length > 0 && !BESIDE_BACKLOG.has(effect.do)) commits.finish()
     switch (effect.do) {
       case 'notify':
         this.#notify(effect)
@@ -139,7 +167,9 @@ export class EffectRunner {
         this.#hasCommitted = true
         metrics.committed(effect.entries, pipeline.time.wallMs())
         for (const entry of effect.entries) {
-          deliverEntry(pipeline, entry, effect.do === 'deliver')
+          // While a learner is being synchronised, consensus already delivers in pieces.
+          if (effect.do === 'deliver' && this.#isExact) commits.add(entry)
+          else deliverEntry(pipeline, entry, effect.do === 'deliver')
         }
         return
       case 'remember':
@@ -181,13 +211,13 @@ export class EffectRunner {
         onTouches(pipeline, effect.link, effect.touches)
         return
       case 'synced':
-        syncConfirmed(pipeline, effect.token)
+        commits.afterwards(() => syncConfirmed(pipeline, effect.token))
         return
       case 'answerPing':
         this.#answerPing(effect)
         return
       case 'answered':
-        onAnswer(pipeline, effect.packet)
+        commits.afterwards(() => onAnswer(pipeline, effect.packet))
         return
       case 'activate':
         network.reconfigure(effect.membership)

@@ -264,6 +264,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     const { delivered, isServing } = this.#peer.describe()
     if (isServing) this.#disk.remember(delivered)
     this.#isStopped = true
+    this.#pipeline.turn(() => this.#pipeline.commits.finish())
     this.#leases.handBack()
     this.#options.network.flush(true)
     this.#effects.stop()
@@ -417,7 +418,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   }
 
   readonly #takeInputs = (): void => {
-    if (this.#isStepping) return
+    if (this.#isStepping || this.#pipeline.commits.isApplying) return
     this.#isStepping = true
     try {
       for (let next = this.#inputs.shift(); next !== undefined; next = this.#inputs.shift()) {

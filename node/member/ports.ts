@@ -79,8 +79,8 @@ export interface NetworkMemory {
   /** A link is closed when more than this many bytes are queued for its other end. */
   readonly backlogBytes: () => number
   /**
-   * Returns true if this member's disk can't keep up with the quorum's commits. The member stops
-   * reading from its links until the disk catches up.
+   * Returns true if this member can't log or apply transactions as fast as the quorum commits them.
+   * The member stops reading from its links until it has caught up.
    */
   readonly isLogBehind: () => boolean
 }

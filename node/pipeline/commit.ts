@@ -43,10 +43,13 @@ const entryReader = new Reader(undefined, ANY_FIELD, true)
  * transaction is committed as soon as it is durable.
  */
 export function deliver(pipeline: Pipeline, upTo: Zxid): void {
-  const { proposed } = pipeline
+  const { commits, proposed } = pipeline
   pipeline.turn(() => {
-    for (let own = proposed.peek(); own !== undefined && own.zxid <= upTo; own = proposed.peek()) {
-      commitOwn(pipeline, own)
+    for (;;) {
+      // The oldest proposals may already be waiting in the backlog.
+      const own = proposed.at(commits.length)
+      if (own === undefined || own.zxid > upTo) return
+      commits.add(own)
     }
   })
 }

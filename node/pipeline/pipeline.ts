@@ -15,6 +15,8 @@ import type { Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
 import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
 import type { Watches } from '../tree/watches.ts'
+import type { Entry } from '../zab/inputs.ts'
+import { CommitBacklog } from './commit-backlog.ts'
 import {
   Connection,
   type ConnectionOwner,
@@ -105,6 +107,8 @@ export interface Stages {
   ) => boolean
   /** Asks the leader whether a session is alive, without moving the session to this member. */
   readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
+  /** Applies a committed transaction. */
+  readonly commit: (pipeline: Pipeline, entry: Entry) => void
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
@@ -196,6 +200,8 @@ export class Pipeline implements ConnectionOwner {
   lastProposed!: Zxid
   /** The writes that this member has proposed and not yet applied, in zxid order. */
   readonly proposed: Ring<WriteRequest> = new Ring()
+  /** The transactions that are committed, and wait to be applied. */
+  readonly commits: CommitBacklog
   /** On a learner, compares its tree with the leader's. */
   #digestCheck!: DigestCheck
 
@@ -250,7 +256,10 @@ export class Pipeline implements ConnectionOwner {
     this.audit = ports.audit ?? NO_AUDIT
     this.time = new TurnTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
-    this.queue = new FairQueue(ports.loop ?? TIMELESS_LOOP, this.#takeTurn)
+    const loop = ports.loop ?? TIMELESS_LOOP
+    this.queue = new FairQueue(loop, this.#takeTurn)
+    const commit = (entry: Entry): void => stages.commit(this, entry)
+    this.commits = new CommitBacklog(loop, work => this.turn(work), commit)
     this.gate = new SendGate(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
@@ -279,6 +288,7 @@ export class Pipeline implements ConnectionOwner {
    */
   startOver(database: Database): void {
     invariant(this.proposed.length === 0, 'a database is replaced while nothing is on its way')
+    invariant(this.commits.length === 0, 'a role begins with all commits applied')
     const { config, memory, schemes, sessions, traffic } = this
     const state = (): EnsembleState | undefined => this.ports.ensemble?.state()
     this.database = database
@@ -412,6 +422,7 @@ export class Pipeline implements ConnectionOwner {
     if (this.#hasAsked) this.proposals.flush()
     this.#hasAsked = false
     this.checkDigest()
+    this.commits.onTurnEnd()
     this.time.end()
     this.compactIfDue()
   }

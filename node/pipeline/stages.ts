@@ -4,6 +4,7 @@
  * from this member's own tree. Once a write is committed, `commit.ts` handles it.
  */
 
+import { deliverEntry } from './commit.ts'
 import { onBadLength } from './four-letter-words.ts'
 import { reattachHere } from './handshake.ts'
 import { syncOnLeader } from './leader.ts'
@@ -58,6 +59,7 @@ export const STAGES: Stages = {
   badLength: onBadLength,
   roles: ROLES,
   confirm: confirmSession,
+  commit: deliverEntry,
   serve,
   release,
 }

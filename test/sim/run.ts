@@ -1,4 +1,5 @@
 /** One seed: it decides the size of the ensemble, its settings, its load and its faults. */
+import { PIECE_MS } from '../../node/pipeline/commit-backlog.ts'
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
@@ -23,6 +24,8 @@ export interface Plan extends EnsembleOptions {
   readonly isCalmAtEnd: boolean
   /** Members have little memory, and a crowd comes to one of them for the first round. */
   readonly hasCrowd: boolean
+  /** Each transaction takes a whole piece, so that commits often wait to be applied. */
+  readonly hasSlowCommits: boolean
 }
 
 const ROUNDS = 2
@@ -61,6 +64,7 @@ export function planOf(seed: number, isTracing: boolean): Plan {
     procedure: mayHarm && random.chance(25) ? random.pick(PROCEDURES) : undefined,
     timeoutsMs: [TIMEOUT_MS, ...[0, 1, 2].map(() => random.pick([400, 600, 1000, TIMEOUT_MS]))],
     hasCrowd: random.chance(10),
+    hasSlowCommits: random.chance(20),
   }
 }
 
@@ -95,6 +99,7 @@ export async function runSeed(
   const { workload, world } = ensemble
   if (plan.hasCrowd)
     for (const machine of ensemble.machines) machine.memory = smallMemory(plan.seed)
+  if (plan.hasSlowCommits) for (const machine of ensemble.machines) machine.commitMs = PIECE_MS
   workload.everyMs = plan.askEveryMs
   world.trace(`faults: ${plan.faults.map(({ name }) => name).join(', ')}`)
   ensemble.start()

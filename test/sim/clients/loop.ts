@@ -1,6 +1,6 @@
 /**
- * The event loop of a member, as its fair queue sees it. Requests and output cost CPU time, and a
- * round ends only when that much simulated time has passed.
+ * The event loop of a member, as its fair queue sees it. Requests, output and commits can cost CPU
+ * time, and a round ends only when that much simulated time has passed.
  */
 import type { EventLoop } from '../../../lib/base/ports.ts'
 import type { Server } from '../../../node/server.ts'
@@ -13,6 +13,8 @@ export class SimulatedLoop implements EventLoop {
   readonly #process: Process
   readonly #server: () => Server | undefined
   #requestMs = 0
+  readonly #commitMs: () => number
+  #chargedCommits = 0
   #cpuMs = 0
   /** In units of a small request. */
   #sendingWork = 0
@@ -23,7 +25,9 @@ export class SimulatedLoop implements EventLoop {
   /** While work costs nothing, the round never ends. That spares the simulator an event. */
   #roundEnd: (() => void) | undefined = undefined
 
-  constructor(process: Process, server: () => Server | undefined) {
+  /** `commitMs` returns the cost of applying one transaction. */
+  constructor(process: Process, server: () => Server | undefined, commitMs: () => number) {
+    this.#commitMs = commitMs
     this.#process = process
     this.#server = server
   }
@@ -50,6 +54,9 @@ export class SimulatedLoop implements EventLoop {
   }
 
   cpuMs(): number {
+    const commits = this.#server()?.metrics.propagation_latency.count ?? 0
+    this.#cpuMs += Math.max(0, commits - this.#chargedCommits) * this.#commitMs()
+    this.#chargedCommits = commits
     if (this.#requestMs === 0) return this.#cpuMs
     const work = this.#work()
     this.#cpuMs += (work - this.#chargedWork) * this.#requestMs
@@ -62,7 +69,7 @@ export class SimulatedLoop implements EventLoop {
   }
 
   soon(callback: () => void): void {
-    if (this.#requestMs === 0) this.#roundEnd = callback
+    if (this.#requestMs + this.#commitMs() === 0) this.#roundEnd = callback
     else this.#process.after(0, () => this.nextRound(callback))
   }
 

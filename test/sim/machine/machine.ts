@@ -50,6 +50,8 @@ export class Machine {
   readonly config: SimulatedConfig
   /** The limit of its process, and the size that the process reports. */
   memory: { limitBytes: number; usedBytes: number } = { limitBytes: 1 << 30, usedBytes: 0 }
+  /** The CPU time for applying a transaction. Call `loop.setCost` after a change while it runs. */
+  commitMs = 0
   /** How far the wall clock is off. */
   wallOffMs = 0
   /** Whether its disk is wrong or damaged, and no leader has replaced the data yet. */
@@ -147,7 +149,11 @@ export class Machine {
     }
     const process = new Process(this.#world)
     const disk = new SimulatedDisk(this.#world, process, this.volume, this.device)
-    const loop = new SimulatedLoop(process, () => run.server)
+    const loop = new SimulatedLoop(
+      process,
+      () => run.server,
+      () => this.commitMs,
+    )
     const run: Run = {
       process,
       disk,
