@@ -42,7 +42,9 @@ export function refuseWhenEnded(
   reason: string,
 ): void {
   const { id } = wanted
-  if (!pipeline.database.sessions.has(id) || pipeline.ports.ensemble?.isLeaseOverdue === true) {
+  const { ensemble } = pipeline.ports
+  // A leader that may be outdated may never commit the closeSession, so don't wait for it.
+  if (!pipeline.database.sessions.has(id) || ensemble?.isLeaseOverdue === true) {
     refuseSession(pipeline, connection, id, reason)
     return
   }
