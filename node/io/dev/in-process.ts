@@ -40,6 +40,7 @@ interface MemberPlan {
   readonly port: number
   /** Lines of zoo.cfg, without `dataDir` and `clientPort`. */
   readonly lines: readonly string[]
+  readonly systemProperties: ReadonlyMap<string, string>
   readonly isOnDisk: boolean
   readonly log: Log
 }
@@ -165,7 +166,7 @@ export class InProcessMember {
     return parseZooCfg({
       text: this.#files.get(CONFIG_PATH) ?? '',
       path: CONFIG_PATH,
-      systemProperties: new Map(),
+      systemProperties: this.#plan.systemProperties,
       readFile: path => (path.endsWith('myid') ? String(this.id) : this.#files.get(path)),
     })
   }

@@ -10,7 +10,7 @@ import { InProcessMember } from './in-process.ts'
 export interface TestOptions {
   /** Keeps the data in a temporary folder instead of memory. */
   readonly disk?: boolean | undefined
-  /** Additional keys for zoo.cfg. */
+  /** Additional keys for zoo.cfg. You can also set `jute.maxbuffer` here. */
   readonly config?: Readonly<Record<string, string | number | boolean>> | undefined
   /** Receives each line of the servers' log. */
   readonly log?: ((line: string) => void) | undefined
@@ -113,7 +113,11 @@ function countOf(name: string, count: number, min: number): number {
 
 function planOf(id: number, port: number, lines: readonly string[], options: TestOptions) {
   const { disk: isOnDisk = false, log: write = () => {}, config } = options
-  const settings = Object.entries({ ...SETTINGS, ...config }).map(pair => pair.join('='))
+  const { 'jute.maxbuffer': maxBuffer, ...keys } = config ?? {}
+  const systemProperties = new Map(
+    maxBuffer === undefined ? [] : [['jute.maxbuffer', String(maxBuffer)]],
+  )
+  const settings = Object.entries({ ...SETTINGS, ...keys }).map(pair => pair.join('='))
   const level = options.log === undefined ? 'error' : 'info'
   const log = new LineLog({
     level,
@@ -122,7 +126,7 @@ function planOf(id: number, port: number, lines: readonly string[], options: Tes
     wallMs: () => Date.now(),
     facts: { myid: id },
   })
-  return { id, port, lines: [...settings, ...lines], isOnDisk, log }
+  return { id, port, lines: [...settings, ...lines], systemProperties, isOnDisk, log }
 }
 
 async function start(members: readonly InProcessMember[]): Promise<TestEnsemble> {

@@ -19,6 +19,8 @@ export interface MemberPlan {
   readonly role?: 'participant' | 'observer'
   /** Lines of zoo.cfg that override those of the ensemble. */
   readonly cfg?: Settings
+  /** System properties that override those of the ensemble. */
+  readonly jvm?: EnsembleOptions['jvm']
   /** The member joins later: the other members start without its server line. */
   readonly joins?: boolean
 }
@@ -381,7 +383,8 @@ function makeServer(
   options: EnsembleOptions,
   checkout?: string,
 ): Server {
-  const { cfg, jvm, keepConfig, route, hasClientPortKey = false } = options
+  const { cfg, keepConfig, route, hasClientPortKey = false } = options
+  const jvm = { ...options.jvm, ...place.plan.jvm }
   const known = places.filter(other => other.plan.joins !== true || other.id === place.id)
   const settings = {
     ...SETTINGS,
