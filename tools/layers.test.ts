@@ -96,6 +96,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   ],
   'client/recipes': ['lib/base', 'lib/wire', 'client'],
   'client/subtree': ['lib/base', 'lib/wire', 'client'],
+  'client/values': ['lib/base', 'lib/wire'],
   client: ['lib/base', 'lib/wire', 'lib/kerberos'],
   archive: ['lib/base', 'lib/wire', 'node/storage', 'node/tree', 'node/zab'],
   // The archiver connects to the leader as a member does. No member imports this layer.
@@ -109,7 +110,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'node/storage',
     'node/tree',
   ],
-  cli: ['lib/base', 'lib/wire', 'client', 'client/subtree'],
+  cli: ['lib/base', 'lib/wire', 'client', 'client/subtree', 'client/values'],
   'cli/disk': [
     'lib/base',
     'lib/wire',
@@ -130,6 +131,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'client',
     'client/io',
     'client/subtree',
+    'client/values',
     'cli',
     'cli/disk',
     'archive',
@@ -143,8 +145,16 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'client/migration',
     'client/migration/io',
   ],
-  'dashboard/state': ['lib/base', 'lib/wire', 'client', 'client/subtree'],
-  dashboard: ['*', 'lib/base', 'lib/wire', 'client', 'client/subtree', 'dashboard/state'],
+  'dashboard/state': ['lib/base', 'lib/wire', 'client', 'client/subtree', 'client/values'],
+  dashboard: [
+    '*',
+    'lib/base',
+    'lib/wire',
+    'client',
+    'client/subtree',
+    'client/values',
+    'dashboard/state',
+  ],
   'operator/api': ['lib/base', 'lib/kubernetes', 'client/migration'],
   'operator/ports': [...OPERATOR_BASE, 'operator/api'],
   // For the table of keys, so that members and the operator interpret a zoo.cfg in the same way.

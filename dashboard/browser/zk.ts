@@ -10,7 +10,12 @@ import { framesOf } from '../state/frames.ts'
 import { doubtAbout } from './login-check.ts'
 
 const SESSION_MS = 20_000
-const REQUEST_MAX_BYTES = 0xfffff
+
+/** Where the page's sessions connect to, and how large their requests may currently be. */
+export interface Endpoint {
+  readonly url: string
+  readonly requestMaxBytes: () => number
+}
 
 class WebSocketTransport implements Transport {
   readonly server: string
@@ -81,30 +86,33 @@ export interface Login extends SaslUser {
 export class DoubtError extends Error {}
 
 /** Opens a session, which is renewed automatically when it expires. */
-function openSession(url: string, login?: Login): ZkClient {
+function openSession(endpoint: Endpoint, login?: Login): ZkClient {
   const { user = '', password = '', isSasl } = login ?? {}
   const asked = { operation: 'addAuth', path: undefined }
   const options = {
     timeoutMs: SESSION_MS,
     readOnly: true,
     renew: true,
-    requestMaxBytes: REQUEST_MAX_BYTES,
+    // A getter, because the members may report their limit after the session has opened.
+    get requestMaxBytes(): number {
+      return endpoint.requestMaxBytes()
+    },
     sasl: isSasl === true ? { user, password } : undefined,
     auth: isSasl === false ? [authInfoOf('digest', `${user}:${password}`, asked)] : [],
   }
-  const driver = new Driver(options, { ...PORTS, transport: new WebSocketTransport(url) })
+  const driver = new Driver(options, { ...PORTS, transport: new WebSocketTransport(endpoint.url) })
   driver.start()
   return new ZkClient(driver)
 }
 
 /** The page's session. It is opened when a view first needs it. */
 export class PageSession {
-  readonly #url: string
+  readonly #endpoint: Endpoint
   #client: ZkClient | undefined = undefined
   #user: string | undefined = undefined
 
-  constructor(url: string) {
-    this.#url = url
+  constructor(endpoint: Endpoint) {
+    this.#endpoint = endpoint
     // Close the session when the user leaves, so that its ephemeral znodes are deleted at once
     // instead of after the session timeout.
     addEventListener('pagehide', () => void this.#client?.close())
@@ -115,7 +123,7 @@ export class PageSession {
     // credentials.
     if (this.#client === undefined || this.#client.isOver) {
       this.#user = undefined
-      this.#client = openSession(this.#url)
+      this.#client = openSession(this.#endpoint)
     }
     return this.#client
   }
@@ -133,7 +141,7 @@ export class PageSession {
    * unless the new session can see more than an anonymous session.
    */
   async logIn(login: Login, selected: string | undefined): Promise<void> {
-    const client = openSession(this.#url, login)
+    const client = openSession(this.#endpoint, login)
     try {
       await client.whoAmI()
       if (!login.isSasl && selected !== undefined) await this.#check(login, client, selected)
@@ -151,7 +159,7 @@ export class PageSession {
   }
 
   async #check({ user }: Login, client: ZkClient, selected: string): Promise<void> {
-    const anonymous = openSession(this.#url)
+    const anonymous = openSession(this.#endpoint)
     const doubt = await doubtAbout(user, client, anonymous, selected).finally(
       () => void anonymous.close(),
     )

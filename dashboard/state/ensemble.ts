@@ -10,6 +10,7 @@ import {
 } from '../../lib/wire/slow-members.ts'
 import type { Live, Sample } from './live.ts'
 import { shownFigure, shownShare } from './load.ts'
+import { sizeWarning } from './sizes.ts'
 
 export interface Quorum {
   readonly voters: number
@@ -89,6 +90,7 @@ export function adviceOf(live: Live): Advice {
     delayAdvice(members) ??
     missing(members) ??
     slow(live) ??
+    sizeAdvice(members) ??
     withImbalance(healthy(members), members)
   )
 }
@@ -321,6 +323,11 @@ function recentFlushMs(member: Member, samples: readonly Sample[]): number {
 function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
   if (freeBytes === null || sizeBytes === null) return false
   return freeBytes < Math.min(LITTLE_DISK_BYTES, sizeBytes / 8)
+}
+
+function sizeAdvice(members: readonly Member[]): Advice | undefined {
+  const warning = sizeWarning(members)
+  return warning && advice('warn', warning.text, warning.action)
 }
 
 function healthy(members: readonly Member[]): Advice {

@@ -1,84 +1,54 @@
-/** Shows and edits data of znodes as text, JSON or hex, without any unintended change of bytes. */
+/** Edits the data of znodes as text or hex, without any unintended change of bytes. */
 
-import { isSameBytes } from '../../lib/base/bytes.ts'
-import { decodeUtf8, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { compactJson, formatOf, indented, jsonFault, textOf } from '../../client/values/text.ts'
+import { plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
-/** Decodes the data, or returns undefined if it isn't valid UTF-8. */
-export function textOf(data: Uint8Array): string | undefined {
-  const text = decodeUtf8(data, 0, data.length)
-  return isSameBytes(plainUtf8Bytes(text), data) ? text : undefined
-}
-
-const TOKEN = /"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g
-
-/**
- * Formats JSON with one value per line. It works on the text, so that numbers, strings and the
- * order of keys stay unchanged. `JSON.parse` would round a number such as 12345678901234567890.
- * Returns undefined if the text isn't valid JSON.
- */
-export function prettyJson(text: string): string | undefined {
-  try {
-    JSON.parse(text)
-  } catch {
-    return undefined
-  }
-  const tokens = text.match(TOKEN) ?? []
-  const parts: string[] = []
-  let depth = 0
-  for (const [i, token] of tokens.entries()) {
-    const isOpening = token === '{' || token === '['
-    const isClosing = token === '}' || token === ']'
-    const isEmpty = isClosing && ['{', '['].includes(tokens[i - 1] ?? '')
-    if (isClosing) depth--
-    if (isClosing && !isEmpty) parts.push(newLine(depth))
-    parts.push(token === ':' ? ': ' : token)
-    if (isOpening) depth++
-    const isNextClosing = ['}', ']'].includes(tokens[i + 1] ?? '')
-    if (token === ',' || (isOpening && !isNextClosing)) parts.push(newLine(depth))
-  }
-  return parts.join('')
-}
-
-/**
- * The deepest level of indentation. Without a limit, a megabyte of `[` would be formatted into a
- * huge text.
- */
-const INDENT_MAX = 40
-
-function newLine(depth: number): string {
-  return `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`
-}
-
-/**
- * The content of an editor. A browser's text field uses only `\n`, so `lineEnd` records which line
- * break the data has.
- */
+/** The content of an editor, and how it is converted back to bytes. */
 export interface Draft {
-  readonly as: 'text' | 'hex'
+  /** `indented` is JSON that is stored without whitespace, and only shown with indentation. */
+  readonly as: 'text' | 'hex' | 'indented'
   readonly text: string
+  /**
+   * The line break that `\n` in `text` stands for. If the data mixes both kinds, this is `\n`, and
+   * the carriage returns stay in `text`.
+   */
   readonly lineEnd: '\n' | '\r\n'
 }
 
-/**
- * Converts data to a draft for the editor. Text with mixed line breaks is edited as hex, because a
- * text field would make them all the same.
- */
-export function draftOf(data: Uint8Array | null): Draft {
-  const text = textOf(data ?? new Uint8Array(0))
-  if (text !== undefined) {
-    if (!text.includes('\r')) return { as: 'text', text, lineEnd: '\n' }
-    const plain = text.replaceAll('\r\n', '\n')
-    if (plain.replaceAll('\n', '\r\n') === text) return { as: 'text', text: plain, lineEnd: '\r\n' }
+export function draftOf(data: Uint8Array): Draft {
+  const text = textOf(data)
+  if (text === undefined) return { as: 'hex', text: hexOf(data), lineEnd: '\n' }
+  if (text.includes('\r\n') && !/(?<!\r)\n|\r(?!\n)/.test(text)) {
+    return { as: 'text', text: text.replaceAll('\r\n', '\n'), lineEnd: '\r\n' }
   }
-  return { as: 'hex', text: hexOf(data ?? new Uint8Array(0)), lineEnd: '\n' }
+  return { as: 'text', text, lineEnd: '\n' }
+}
+
+/**
+ * Indents a draft for editing. That is possible only for JSON without any whitespace, because only
+ * then does removing the whitespace restore every part that the user hasn't changed.
+ */
+export function indentedDraft({ as, text, lineEnd }: Draft): Draft | undefined {
+  if (as !== 'text' || formatOf(text) !== 'JSON' || text.includes('\n')) return undefined
+  const lines = indented(text)
+  if (lines === undefined || lines === text || compactJson(lines) !== text) return undefined
+  return { as: 'indented', text: lines, lineEnd }
+}
+
+/** The text that a draft stores. Invalid JSON stays as it is, because its tokens are unclear. */
+export function storedText({ as, text, lineEnd }: Draft): string {
+  if (as === 'indented' && jsonFault(text) === undefined) return compactJson(text)
+  return lineEnd === '\n' ? text : text.replaceAll('\n', lineEnd)
 }
 
 /** Converts a draft back to bytes. Returns undefined if it should be hex but isn't valid. */
-export function bytesOfDraft({ as, text, lineEnd }: Draft): Uint8Array | undefined {
-  if (as === 'text') return plainUtf8Bytes(text.replaceAll('\n', lineEnd))
-  const digits = text.replaceAll(/\s/g, '')
-  if (!/^(?:[0-9a-f]{2})*$/i.test(digits)) return undefined
-  return Uint8Array.from(digits.match(/../g) ?? [], pair => Number.parseInt(pair, 16))
+export function bytesOfDraft(draft: Draft): Uint8Array | undefined {
+  if (draft.as !== 'hex') return plainUtf8Bytes(storedText(draft))
+  const digits = draft.text.replaceAll(/\s/g, '')
+  if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) return undefined
+  return Uint8Array.from({ length: digits.length / 2 }, (_, i) =>
+    Number.parseInt(digits.slice(2 * i, 2 * i + 2), 16),
+  )
 }
 
 function hexOf(data: Uint8Array): string {

@@ -1,9 +1,9 @@
-import { deepEqual, equal, ok } from 'node:assert/strict'
+import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { framesOf } from './frames.ts'
 import { hashOf, routeOf } from './route.ts'
 import { foldersAbove, lineOf, rowsOf, visibleRows } from './tree.ts'
-import { bytesOfDraft, draftOf, permsText, prettyJson, textOf } from './znode-text.ts'
+import { bytesOfDraft, draftOf, indentedDraft, permsText } from './znode-text.ts'
 
 test('the address contains the view and the znode, with any name', () => {
   for (const path of ['/', '/a/b', '/a b/ü?from=3#', '/%zz/<img>']) {
@@ -38,25 +38,25 @@ test('of 100,000 rows, only the visible ones are drawn', () => {
   deepEqual([from, to], [49_992, 50_028])
 })
 
-test('JSON is formatted without a change of its values', () => {
-  equal(
-    prettyJson('{"id":12345678901234567890,"a":[],"b":[1.0,{"c":"{,}"}]}'),
-    '{\n  "id": 12345678901234567890,\n  "a": [],\n  "b": [\n    1.0,\n    {\n      "c": "{,}"\n    }\n  ]\n}',
-  )
-  equal(prettyJson('{"a":'), undefined)
-})
-
 test('an edit that changes nothing saves the same bytes', () => {
-  const values = ['', 'a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'ü'].map(text =>
+  const values = ['', 'a\nb', 'a\r\nb\r\n', 'a\r\nb\n', 'ü', '\uFEFF{}', 'a\rb'].map(text =>
     new TextEncoder().encode(text),
   )
   for (const data of [...values, Uint8Array.of(0xff, 0, 0x80)]) {
-    const draft = draftOf(data)
-    ok(!draft.text.includes('\r'), 'a text field would change it')
-    deepEqual([...(bytesOfDraft(draft) ?? [])], [...data])
+    deepEqual([...(bytesOfDraft(draftOf(data)) ?? [])], [...data])
   }
-  equal(textOf(Uint8Array.of(0xff)), undefined)
+  equal(draftOf(new TextEncoder().encode('a\r\nb\r\n')).text, 'a\nb\n')
   equal(bytesOfDraft({ as: 'hex', text: '0', lineEnd: '\n' }), undefined)
+})
+
+test('JSON is indented for editing only if saving restores the unchanged parts', () => {
+  const indent = (text: string) => indentedDraft(draftOf(new TextEncoder().encode(text)))
+  const draft = indent('{"id":12345678901234567890,"a b":[1.0,"\\u00fc"]}')!
+  const saved = bytesOfDraft({ ...draft, text: draft.text.replace('1.0', '2.0') })
+  equal(new TextDecoder().decode(saved), '{"id":12345678901234567890,"a b":[2.0,"\\u00fc"]}')
+  for (const text of ['{"a": 1}', '{"a":1}\n', '\uFEFF{"a":1}', '{"a":', '<a><b/></a>']) {
+    equal(indent(text), undefined, text)
+  }
 })
 
 test('permissions are described in words', () => {

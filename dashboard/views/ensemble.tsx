@@ -17,6 +17,7 @@ import {
 } from '../state/ensemble.ts'
 import type { Live } from '../state/live.ts'
 import { clockTime, requestsOf, shownFigure, shownShare } from '../state/load.ts'
+import { LargestZnodes } from './largest-znodes.tsx'
 
 const ROLES: Readonly<Record<Role, string>> = {
   leading: 'Leader',
@@ -40,6 +41,7 @@ export function EnsembleView({ live }: { readonly live: Live }): JSX.Element {
           <section aria-label="Members">
             <QuorumMeter members={live.members} />
             <Picture live={live} />
+            <LargestZnodes members={live.members} />
           </section>
           <Timeline events={live.events} />
         </div>

@@ -1,31 +1,42 @@
+/** The data of a znode, as its application reads it. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
+import type { Content } from '../../client/values/compression.ts'
+import { formatOf, indented, textOf } from '../../client/values/text.ts'
+import { shownBytes } from '../../lib/base/amounts.ts'
 import { hexDump } from '../../lib/base/hex-dump.ts'
 import { shownText } from '../../lib/base/shown.ts'
-import { prettyJson, textOf } from '../state/znode-text.ts'
+import { useContent } from '../browser/compression.ts'
+import { CodeBox } from './code-box.tsx'
 
-const SHAPES = ['Text', 'JSON', 'Hex'] as const
-type Shape = (typeof SHAPES)[number]
+type Shape = 'Text' | 'JSON' | 'XML' | 'Hex'
 
-/**
- * More data than this is shown only on request, because a browser takes a second to draw a
- * megabyte.
- */
+/** More data than this is shown only on request, in the editor, which draws only visible lines. */
 const SHOWN_BYTES = 64 * 1024
 
 export function ZnodeData({ data }: { readonly data: Uint8Array | null }): JSX.Element {
-  const [chosen, setChosen] = useState<Shape | undefined>(undefined)
-  const [isWhole, setWhole] = useState(false)
-  const shapes = useMemo(() => shapesOf(data ?? new Uint8Array(0)), [data])
+  const content = useContent(data)
   if (data === null || data.length === 0) {
     return <p class="hint">{data === null ? 'No data (null).' : 'No data (empty).'}</p>
   }
+  if (content === undefined) return <p class="hint">Decompressing…</p>
+  return <Shapes data={data} content={content} />
+}
+
+function Shapes(props: { readonly data: Uint8Array; readonly content: Content }): JSX.Element {
+  const { data, content } = props
+  const [chosen, setChosen] = useState<Shape | undefined>(undefined)
+  const [isWhole, setWhole] = useState(false)
+  const shapes = useMemo(() => shapesOf(content), [content])
   const shape = chosen !== undefined && shapes.has(chosen) ? chosen : [...shapes.keys()][0]!
-  const isCut = !isWhole && data.length > SHOWN_BYTES
+  const { length } = content.bytes
+  const isLong = length > SHOWN_BYTES
+  const limit = isLong && !isWhole ? SHOWN_BYTES : Number.POSITIVE_INFINITY
+  const text = useMemo(() => shapes.get(shape)!(limit), [shapes, shape, limit])
   return (
     <>
       <p class="shapes" role="group" aria-label="Show data as">
-        {SHAPES.map(each => (
+        {(['Text', shapes.has('XML') ? 'XML' : 'JSON', 'Hex'] as const).map(each => (
           <button
             key={each}
             type="button"
@@ -37,25 +48,46 @@ export function ZnodeData({ data }: { readonly data: Uint8Array | null }): JSX.E
           </button>
         ))}
       </p>
-      <pre class="data" tabIndex={0}>
-        {shapes.get(shape)?.(isCut ? SHOWN_BYTES : Number.POSITIVE_INFINITY)}
-      </pre>
-      {isCut && (
+      {content.compression !== undefined && (
+        <p class="hint">
+          Compressed with {content.compression}, from {shownBytes(length)} to{' '}
+          {shownBytes(data.length)}.
+        </p>
+      )}
+      {content.fault !== undefined && <p class="hint">The value {content.fault}.</p>}
+      {isLong && isWhole ? (
+        <CodeBox key={shape} text={text} format={formatOf(text)} label="Data" isReadOnly />
+      ) : (
+        <pre class="data" tabIndex={0}>
+          {shownText(text)}
+        </pre>
+      )}
+      {isLong && !isWhole && (
         <button type="button" onClick={() => setWhole(true)}>
-          Show all {data.length.toLocaleString('en')} bytes
+          Show all {length.toLocaleString('en')} bytes
         </button>
       )}
     </>
   )
 }
 
-/** The formats that fit the data, best first. Each is computed when it is shown. */
-function shapesOf(data: Uint8Array): ReadonlyMap<Shape, (limit: number) => string> {
+/** A hex dump takes five times the size of its data, so it ends after this many bytes. */
+const HEX_MAX_BYTES = 8 << 20
+
+/** The formats that fit the data, best first. Each is cut to `limit` when it is shown. */
+function shapesOf({ bytes }: Content): ReadonlyMap<Shape, (limit: number) => string> {
   const shapes = new Map<Shape, (limit: number) => string>()
-  const text = textOf(data)
-  const json = text !== undefined && /^\s*[[{]/.test(text) ? prettyJson(text) : undefined
-  if (json !== undefined) shapes.set('JSON', limit => shownText(json.slice(0, limit)))
-  if (text !== undefined) shapes.set('Text', limit => shownText(text.slice(0, limit)))
-  shapes.set('Hex', limit => hexDump(data.subarray(0, limit)))
+  const text = textOf(bytes)
+  if (text !== undefined) {
+    const [format, lines] = [formatOf(text), indented(text)]
+    if (format !== undefined && lines !== undefined)
+      shapes.set(format, limit => lines.slice(0, limit))
+    shapes.set('Text', limit => text.slice(0, limit))
+  }
+  shapes.set('Hex', limit => {
+    const dump = hexDump(bytes.subarray(0, Math.min(limit, HEX_MAX_BYTES)))
+    const isCut = Math.min(limit, bytes.length) > HEX_MAX_BYTES
+    return isCut ? `${dump}\nOnly the first ${shownBytes(HEX_MAX_BYTES)} are shown.` : dump
+  })
   return shapes
 }

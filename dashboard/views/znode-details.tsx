@@ -11,6 +11,7 @@ import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { type Found, followZnode } from '../browser/znode-follow.ts'
 import { type Past, remembered } from '../state/history.ts'
+import { requestMaxBytes } from '../state/sizes.ts'
 import { folderOf } from '../state/tree.ts'
 import { AclDialog } from './acl-dialog.tsx'
 import { Fault } from './dialog.tsx'
@@ -69,7 +70,13 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
       {shown !== undefined && (
         <>
           {doing === 'edit' ? (
-            <ZnodeEditor zk={zk} path={path} latest={shown.znode} onClose={stop} />
+            <ZnodeEditor
+              zk={zk}
+              path={path}
+              latest={shown.znode}
+              requestMaxBytes={() => requestMaxBytes(link.live.value.members)}
+              onClose={stop}
+            />
           ) : (
             <DataView data={shown.znode.data} />
           )}

@@ -1,10 +1,16 @@
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useState } from 'preact/hooks'
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
+import { formatOf, jsonFault } from '../../client/values/text.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
+import { shownText } from '../../lib/base/shown.ts'
+import type { CodeEditor } from '../browser/code-editor.ts'
+import { decompress } from '../browser/compression.ts'
 import { useDraft } from '../browser/drafts.ts'
 import { holdPage } from '../browser/fallback.ts'
-import { bytesOfDraft, draftOf } from '../state/znode-text.ts'
+import { checkSize, dataToSave, type Replaced, syntaxWarning } from '../browser/znode-save.ts'
+import { type Draft, draftOf, indentedDraft, storedText } from '../state/znode-text.ts'
+import { CodeBox } from './code-box.tsx'
 import { Fault, useAction } from './dialog.tsx'
 
 export interface EditorProps {
@@ -12,6 +18,8 @@ export interface EditorProps {
   readonly path: string
   /** The present data, which other clients may change during the edit. */
   readonly latest: ZnodeData
+  /** Returns the size of the largest request that the members accept. */
+  readonly requestMaxBytes: () => number
   readonly onClose: () => void
 }
 
@@ -19,65 +27,145 @@ export interface EditorProps {
  * The editor for a znode's data. Saving fails if the znode's version has changed since the edit
  * began.
  */
-export function ZnodeEditor({ zk, path, latest, onClose }: EditorProps): JSX.Element {
-  const [base, setBase] = useState(latest)
-  const [draft, setDraft] = useState(() => draftOf(latest.data))
-  const bytes = bytesOfDraft(draft)
+export function ZnodeEditor(props: EditorProps): JSX.Element {
+  const { latest } = props
+  const [opened, setOpened] = useState<Opened | undefined>(undefined)
+  const open = async ({ data, stat }: ZnodeData): Promise<void> =>
+    setOpened({ data, stat, content: await decompress(data) })
+  useEffect(() => void open(latest), [])
+  useEffect(holdPage, [])
+  if (opened === undefined) return <p class="hint">Opening…</p>
+  return (
+    <EditForm
+      {...props}
+      key={String(opened.stat.mzxid)}
+      opened={opened}
+      onTakeTheirs={() => void open(latest)}
+    />
+  )
+}
+
+interface Opened extends Replaced, Pick<ZnodeData, 'stat'> {}
+
+interface FormProps extends EditorProps {
+  readonly opened: Opened
+  readonly onTakeTheirs: () => void
+}
+
+function EditForm(props: FormProps): JSX.Element {
+  const { zk, path, latest, opened, requestMaxBytes, onTakeTheirs, onClose } = props
+  const { compression } = opened.content
+  // The version that saving replaces. It differs from `opened` after "Keep mine".
+  const [base, setBase] = useState(opened.stat)
+  const original = useMemo(() => draftOf(opened.content.bytes), [])
+  const canIndent = useMemo(() => indentedDraft(original) !== undefined, [])
+  // The draft that the editor started with. Its current text is read only when it is needed,
+  // because copying megabytes after each key would make typing slow.
+  const [start, setStart] = useState({ draft: original, isChanged: false })
+  const editor = useRef<CodeEditor | undefined>(undefined)
+  const current = (): Draft => ({ ...start.draft, text: editor.current?.text ?? start.draft.text })
+  const [isEdited, setEdited] = useState(false)
+  const [warning, setWarning] = useState<string | undefined>(undefined)
+  const [notice, setNotice] = useState<string | undefined>(undefined)
+  useDraft(isEdited || start.isChanged)
+
+  const isConfirmed = useRef(false)
   const { isBusy, fault, run } = useAction(async () => {
-    // Servers distinguish null from empty data, so null stays null until the user types.
-    const isStillNull = base.data === null && bytes?.length === 0
-    await zk.setData(path, isStillNull ? null : (bytes ?? null), { version: base.stat.version })
+    const draft = current()
+    const found = isConfirmed.current ? undefined : await syntaxWarning(opened.content, draft)
+    setWarning(found)
+    if (found !== undefined) return
+    const data = await dataToSave(opened, draft)
+    checkSize(path, data, requestMaxBytes())
+    await zk.setData(path, data, { version: base.version })
     onClose()
   })
-  useEffect(holdPage, [])
-  const original = useMemo(() => draftOf(base.data).text, [base])
-  useDraft(draft.text !== original)
+  const save = (isAnyway: boolean): void => {
+    isConfirmed.current = isAnyway
+    void run()
+  }
+
+  const toggleIndent = (): void => {
+    const now = current()
+    const stored: Draft = { ...now, as: 'text', text: storedText(now) }
+    const draft = now.as === 'indented' ? stored : indentedDraft(stored)
+    if (draft === undefined || jsonFault(now.text) !== undefined) {
+      return setNotice('This needs valid JSON without whitespace between its parts.')
+    }
+    editor.current = undefined
+    setStart({ draft, isChanged: stored.text !== original.text })
+    setEdited(false)
+  }
+
   // Compare the zxid rather than the version, because a znode that was deleted and created again
   // can have the same version.
-  const isOld = latest.stat.mzxid !== base.stat.mzxid
+  const isOld = latest.stat.mzxid !== base.mzxid
+  const { as, text } = start.draft
   return (
-    <form
-      class="editor"
-      onSubmit={event => {
-        event.preventDefault()
-        void run()
-      }}
-    >
-      <textarea
-        autoFocus
-        rows={14}
-        spellcheck={false}
-        aria-label={draft.as === 'hex' ? 'Data as hex digits' : 'Data'}
-        value={draft.text}
-        onInput={event => setDraft({ ...draft, text: event.currentTarget.value })}
-      />
-      {bytes === undefined && <p class="fault">Enter the data as pairs of hex digits.</p>}
+    <div class="editor">
+      <CodeBox
+        key={as}
+        text={text}
+        format={as === 'hex' ? undefined : formatOf(text)}
+        label={as === 'hex' ? 'Data as hex digits' : 'Data'}
+        isReadOnly={false}
+        onReady={ready => {
+          editor.current = ready
+        }}
+        onEdit={isChanged => {
+          setEdited(isChanged)
+          setWarning(undefined)
+          setNotice(undefined)
+        }}
+      >
+        {canIndent && (
+          <button type="button" aria-pressed={as === 'indented'} onClick={toggleIndent}>
+            Indent
+          </button>
+        )}
+      </CodeBox>
+      {as === 'indented' && <p class="hint">The JSON is saved without indentation, as it was.</p>}
+      {compression !== undefined && (
+        <p class="hint">The value is saved with {compression} again.</p>
+      )}
       {isOld && !isBusy && (
         <p class="notice" role="status">
           Another client has changed this znode since you began to edit it.{' '}
-          <button
-            type="button"
-            onClick={() => {
-              setBase(latest)
-              setDraft(draftOf(latest.data))
-            }}
-          >
+          <button type="button" onClick={onTakeTheirs}>
             Take theirs
           </button>{' '}
-          <button type="button" onClick={() => setBase(latest)}>
+          <button type="button" onClick={() => setBase(latest.stat)}>
             Keep mine
           </button>
         </p>
       )}
-      <Fault text={fault} />
+      {warning !== undefined && (
+        <p class="alert warn" role="alert">
+          {shownText(warning)}{' '}
+          <button
+            type="button"
+            class="danger"
+            disabled={isBusy || isOld}
+            onClick={() => save(true)}
+          >
+            Save anyway
+          </button>
+        </p>
+      )}
+      <Fault text={notice ?? fault} />
       <p class="buttons">
         <button type="button" onClick={onClose}>
           Cancel
         </button>
-        <button class="primary" disabled={isBusy || isOld || bytes === undefined}>
-          Save as version {base.stat.version + 1}
+        <button
+          type="button"
+          class="primary"
+          disabled={isBusy || isOld}
+          onClick={() => save(false)}
+        >
+          Save as version {base.version + 1}
         </button>
       </p>
-    </form>
+    </div>
   )
 }

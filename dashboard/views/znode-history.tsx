@@ -1,14 +1,23 @@
 /** The earlier values of a znode, and the differences between them. */
 import type { JSX } from 'preact'
-import { useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
+import type { Change } from '../../client/values/change.ts'
+import type { DiffLine } from '../../client/values/diff.ts'
 import { shownText } from '../../lib/base/shown.ts'
-import { changeOf } from '../state/change.ts'
-import type { DiffLine } from '../state/diff.ts'
+import { decompress } from '../browser/compression.ts'
+import { changeBetween } from '../state/change.ts'
 import type { Past } from '../state/history.ts'
 import { clockTime } from '../state/load.ts'
 
 /** Maximum number of lines of a diff. */
 const LINES_MAX = 500
+/** Longer lines are cut, because a browser takes seconds to draw a line of megabytes. */
+const LINE_MAX_LENGTH = 2000
+/**
+ * Larger values are compared only on request. Comparing them blocks the page for a moment, and an
+ * application may rewrite such a value every few seconds.
+ */
+const AUTOMATIC_MAX_BYTES = 1 << 20
 
 export function ZnodeHistory({ past }: { readonly past: readonly Past[] }): JSX.Element | null {
   const [chosen, setChosen] = useState<Past | undefined>(undefined)
@@ -34,7 +43,14 @@ export function ZnodeHistory({ past }: { readonly past: readonly Past[] }): JSX.
           </li>
         ))}
       </ol>
-      {before !== undefined && <Change change={changeOf(before, shown)} />}
+      {before !== undefined && (
+        <Comparison
+          before={before}
+          after={shown}
+          isWanted={shown === chosen}
+          onWanted={() => setChosen(shown)}
+        />
+      )}
     </section>
   )
 }
@@ -46,7 +62,41 @@ const WORDS: Readonly<Record<DiffLine['sign'], string>> = {
   '…': 'left-out',
 }
 
-function Change({ change }: { readonly change: ReturnType<typeof changeOf> }): JSX.Element {
+interface ComparisonProps {
+  readonly before: Past
+  readonly after: Past
+  /** True if the user has chosen this change. */
+  readonly isWanted: boolean
+  readonly onWanted: () => void
+}
+
+function Comparison({ before, after, isWanted, onWanted }: ComparisonProps): JSX.Element | null {
+  const [result, setResult] = useState<{ readonly change: Change | undefined } | undefined>()
+  useEffect(() => {
+    let isCurrent = true
+    const compare = async (): Promise<void> => {
+      const [old, now] = [await decompress(before.data), await decompress(after.data)]
+      if (!isCurrent) return
+      const isDue = isWanted || Math.max(old.bytes.length, now.bytes.length) <= AUTOMATIC_MAX_BYTES
+      const change = isDue
+        ? changeBetween({ ...before, content: old }, { ...after, content: now })
+        : undefined
+      setResult({ change })
+    }
+    void compare()
+    return () => {
+      isCurrent = false
+    }
+  }, [before, after, isWanted])
+  if (result === undefined) return null
+  const { change } = result
+  if (change === undefined) {
+    return (
+      <button type="button" onClick={onWanted}>
+        Show what changed
+      </button>
+    )
+  }
   return typeof change === 'string' ? <p class="hint">{change}</p> : <Diff lines={change} />
 }
 
@@ -55,7 +105,8 @@ function Diff({ lines }: { readonly lines: readonly DiffLine[] }): JSX.Element {
     <pre class="data diff" tabIndex={0} aria-label="What changed">
       {lines.slice(0, LINES_MAX).map(({ sign, text }, i) => (
         <span key={i} class={WORDS[sign]}>
-          {`${sign} ${shownText(text)}`}
+          {`${sign} ${shownText(text.slice(0, LINE_MAX_LENGTH))}`}
+          {text.length > LINE_MAX_LENGTH && '…'}
         </span>
       ))}
       {lines.length > LINES_MAX &&

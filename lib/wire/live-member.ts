@@ -97,6 +97,7 @@ export function liveMemberOf(
     watches: numberOf(monitor['watch_count']),
     ephemerals: numberOf(monitor['ephemerals_count']),
     ...memoryOf(monitor),
+    ...sizesOf(monitor),
     ...defined({ utilizationPercent: asNumber(monitor['load_utilization_percent']) }),
     readsPerSecond: rateOf('reads', before, now),
     writesPerSecond: rateOf('writes', before, now),
@@ -130,6 +131,14 @@ function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
   if (limitBytes === null || treeBytes === null || treeMaxBytes === null) return {}
   const [clientsBytes, clientsMaxBytes] = [bytes('clients'), bytes('clients_max')]
   return { memory: { limitBytes, treeBytes, treeMaxBytes, clientsBytes, clientsMaxBytes } }
+}
+
+function sizesOf(monitor: Answer): Pick<Member, 'sizes'> {
+  const maxBufferBytes = asNumber(monitor['max_buffer_bytes'])
+  if (maxBufferBytes === undefined) return {}
+  const valueBytes = asNumber(monitor['largest_value_bytes']) ?? 0
+  const childListBytes = asNumber(monitor['largest_child_list_bytes']) ?? 0
+  return { sizes: { maxBufferBytes, valueBytes, childListBytes } }
 }
 
 const ROLES: Readonly<Record<string, Role>> = {

@@ -65,6 +65,8 @@ export interface Member {
   readonly ephemerals?: number | null
   /** The member's memory use, which Apache's members don't report. */
   readonly memory?: Memory
+  /** Absent for members that run Apache or a zkcluster before 0.6. */
+  readonly sizes?: ZnodeSizes
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null
   /** The request latency. `p99` is that of reads or of writes, whichever is higher. */
@@ -82,6 +84,13 @@ export interface Member {
    */
   readonly disk: { readonly freeBytes: number | null; readonly sizeBytes: number | null }
   readonly uptimeMs: number | null
+}
+
+/** A member's `jute.maxbuffer`, and the largest value and list of children in its tree. */
+export interface ZnodeSizes {
+  readonly maxBufferBytes: number
+  readonly valueBytes: number
+  readonly childListBytes: number
 }
 
 /** The `zk_memory_…` values that `mntr` reports. */

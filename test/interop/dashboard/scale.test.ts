@@ -135,7 +135,10 @@ void describe('the dashboard with many znodes and clients', () => {
   })
 
   void test('the page loads less than 150 KB', () => {
-    const files = globSync('dist/dashboard/**/*.{html,js,css,svg}')
+    // The editor is loaded only when it is needed, which editor.test.ts checks.
+    const files = globSync('dist/dashboard/**/*.{html,js,css,svg}').filter(
+      file => !file.includes('code-editor'),
+    )
     const bytes = files.reduce((sum, file) => sum + gzipSync(readFileSync(file)).length, 0)
     equal(files.length, 4)
     ok(bytes < SIZE_MAX_BYTES, `${bytes} bytes`)

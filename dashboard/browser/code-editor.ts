@@ -1,0 +1,164 @@
+/**
+ * The text editor, which is CodeMirror. This module is large, so the page imports it only when a
+ * user needs it.
+ */
+import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
+import { json } from '@codemirror/lang-json'
+import { xml } from '@codemirror/lang-xml'
+import {
+  bracketMatching,
+  foldGutter,
+  foldKeymap,
+  HighlightStyle,
+  syntaxHighlighting,
+} from '@codemirror/language'
+import { openSearchPanel, search, searchKeymap } from '@codemirror/search'
+import { Compartment, EditorState, type Extension, type Text, Transaction } from '@codemirror/state'
+import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
+import { tags } from '@lezer/highlight'
+import { parseXml } from '@rgrove/parse-xml'
+import { type Format, jsonFault } from '../../client/values/text.ts'
+
+export interface EditorOptions {
+  readonly text: string
+  readonly format: Format | undefined
+  readonly label: string
+  readonly isReadOnly: boolean
+  /** Called after each edit, with whether the text now differs from the initial one. */
+  readonly onEdit: (isChanged: boolean) => void
+}
+
+/** The colours are those of style.css, so they follow the light or dark mode. */
+const COLOURS = HighlightStyle.define([
+  { tag: [tags.propertyName, tags.tagName], color: 'var(--s2)' },
+  { tag: [tags.string, tags.attributeValue], color: 'var(--s0)' },
+  { tag: [tags.number, tags.attributeName], color: 'var(--s1)' },
+  { tag: [tags.bool, tags.null], color: 'var(--s3)' },
+  { tag: [tags.comment, tags.processingInstruction], color: 'var(--soft)' },
+  { tag: tags.invalid, color: 'var(--bad)' },
+])
+
+const THEME = EditorView.theme({
+  '&': { maxHeight: '65vh', fontSize: '0.87rem', background: 'var(--page)' },
+  '&.cm-focused': { outline: '2px solid var(--accent)' },
+  '.cm-scroller': { fontFamily: 'var(--mono)', overflow: 'auto' },
+  '.cm-content': { minHeight: '12rem', caretColor: 'var(--ink)' },
+  '.cm-gutters, .cm-panels, .cm-foldPlaceholder': {
+    background: 'var(--tint)',
+    color: 'var(--soft)',
+    borderColor: 'var(--line)',
+  },
+  '.cm-textfield, .cm-button': {
+    background: 'var(--panel)',
+    color: 'var(--ink)',
+    border: '1px solid var(--line)',
+    fontSize: '100%',
+  },
+  '.cm-searchMatch': { background: 'color-mix(in srgb, var(--warn) 30%, transparent)' },
+})
+
+const LANGUAGES: Readonly<Record<Format, () => Extension>> = {
+  JSON: json,
+  XML: () => xml({ autoCloseTags: false }),
+}
+
+/** Characters that change the writing direction, and that CodeMirror wouldn't show by itself. */
+const DIRECTION_MARKS = /[\u202a-\u202c\u2068]/
+
+/**
+ * Replaces selected text with typed text. If Chrome did that itself, it would try to keep the
+ * colour of the old text with an inline style, which the Content-Security-Policy forbids.
+ */
+const TYPING_OVER = EditorView.domEventHandlers({
+  beforeinput: (event, view) => {
+    const [target] = event.getTargetRanges()
+    if (event.inputType !== 'insertText' || event.data === null) return false
+    if (view.state.readOnly || target === undefined || target.collapsed) return false
+    if (view.state.selection.main.empty) {
+      // CodeMirror hasn't been told of the browser's selection yet.
+      const anchor = view.posAtDOM(target.startContainer, target.startOffset)
+      const head = view.posAtDOM(target.endContainer, target.endOffset)
+      view.dispatch({ selection: { anchor, head } })
+    }
+    const typed = view.state.replaceSelection(event.data)
+    view.dispatch(typed, { userEvent: 'input.type', scrollIntoView: true })
+    return true
+  },
+})
+
+export class CodeEditor {
+  readonly #view: EditorView
+  readonly #wrapping = new Compartment()
+  readonly #initial: Text
+
+  constructor(host: HTMLElement, { text, format, label, isReadOnly, onEdit }: EditorOptions) {
+    // In a shadow root, CodeMirror adds its styles through the CSS object model. Elsewhere it would
+    // add a style element, which the Content-Security-Policy forbids.
+    const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
+    const extensions = [
+      lineNumbers(),
+      foldGutter(),
+      highlightSpecialChars({ addSpecialChars: DIRECTION_MARKS }),
+      history(),
+      bracketMatching(),
+      search({ top: true }),
+      keymap.of([...defaultKeymap, ...searchKeymap, ...historyKeymap, ...foldKeymap]),
+      syntaxHighlighting(COLOURS),
+      THEME,
+      TYPING_OVER,
+      format === undefined ? [] : LANGUAGES[format](),
+      this.#wrapping.of([]),
+      // By default, CodeMirror would turn every carriage return into a line feed.
+      text.includes('\r') ? EditorState.lineSeparator.of('\n') : [],
+      EditorState.readOnly.of(isReadOnly),
+      EditorView.contentAttributes.of({ 'aria-label': label }),
+      EditorView.updateListener.of(({ docChanged, state }) => {
+        if (docChanged) onEdit(!state.doc.eq(this.#initial))
+      }),
+    ]
+    this.#view = new EditorView({ doc: text, extensions, parent: root, root })
+    this.#initial = this.#view.state.doc
+    if (!isReadOnly) this.#view.focus()
+  }
+
+  get text(): string {
+    return this.#view.state.doc.toString()
+  }
+
+  /** Shows another text. Only the part that differs is replaced, so the view doesn't jump. */
+  replace(text: string): void {
+    const old = this.text
+    const shorter = Math.min(old.length, text.length)
+    let [from, end] = [0, 0]
+    while (from < shorter && old[from] === text[from]) from++
+    if (from === old.length && from === text.length) return
+    while (end < shorter - from && old.at(-1 - end) === text.at(-1 - end)) end++
+    const changes = { from, to: old.length - end, insert: text.slice(from, text.length - end) }
+    this.#view.dispatch({ changes, annotations: Transaction.addToHistory.of(false) })
+  }
+
+  setWrapping(isWrapped: boolean): void {
+    const effects = this.#wrapping.reconfigure(isWrapped ? EditorView.lineWrapping : [])
+    this.#view.dispatch({ effects })
+  }
+
+  openSearch(): void {
+    openSearchPanel(this.#view)
+  }
+
+  destroy(): void {
+    this.#view.destroy()
+  }
+}
+
+/** Explains why a text isn't valid in a format. Returns undefined if it is valid. */
+export function syntaxFault(format: Format, text: string): string | undefined {
+  if (format === 'JSON') return jsonFault(text)
+  try {
+    // A document type can define entities, which the parser doesn't read.
+    parseXml(text, { ignoreUndefinedEntities: text.includes('<!DOCTYPE') })
+    return undefined
+  } catch (error) {
+    return (error as Error).message.split('\n')[0]
+  }
+}
