@@ -1,8 +1,9 @@
 /** The types of commands and of their environment. */
 import type { ZkClient } from '../client/client.ts'
-import type { Job } from '../client/subtree/job.ts'
+import type { Content } from '../client/values/compression.ts'
 import type { Watcher } from '../client/watches.ts'
 import type { Options } from './options.ts'
+import type { WritingJob } from './request-size.ts'
 
 /** The arguments of a command. */
 export interface CommandArgs {
@@ -16,7 +17,7 @@ export interface CommandArgs {
 export type FileText = () => AsyncIterable<string> | Iterable<string>
 
 /** Everything that a command can use: the client, the terminal and files. */
-export interface World extends Job {
+export interface World extends WritingJob {
   /** True if the program runs as zkCli.sh. */
   readonly isClassic: boolean
   /**
@@ -35,6 +36,8 @@ export interface World extends Job {
   readonly printEvent: (type: string, path: string) => void
   /** Formats a time like `java.util.Date`. */
   readonly dateText: (wallMs: number) => string
+  /** Removes gzip or zlib compression from a value. */
+  readonly decompress: (data: Uint8Array) => Content
   /** Throws if the file does not exist. */
   readonly readFile: (path: string) => string
   /** Reads a file's bytes, to be used as the data of a znode. */

@@ -11,6 +11,7 @@ import { CommandError, withOutcome } from './errors.ts'
 import { integerOf } from './given.ts'
 import { readExport } from './import-file.ts'
 import { flag, valued } from './options.ts'
+import type { WritingJob } from './request-size.ts'
 import { writeZnodes } from './transfer.ts'
 import { isThere, type Source } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
@@ -22,7 +23,11 @@ import { resolvePath } from './working-path.ts'
  */
 export const STEPS_MAX = '10000000'
 
-async function write(job: Job, source: Source, { flags, values }: CommandArgs): Promise<Result> {
+async function write(
+  job: WritingJob,
+  source: Source,
+  { flags, values }: CommandArgs,
+): Promise<Result> {
   const isDry = flags.has('dry-run')
   const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
   const options = { overwrites: flags.has('overwrite'), isDry, stepsMax }

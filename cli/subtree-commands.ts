@@ -6,6 +6,7 @@ import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
 import { mapMany, valueBatches } from '../client/subtree/requests.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { isLostAcl } from '../lib/wire/lost-acl.ts'
+import { decodeUtf8 } from '../lib/wire/utf8.ts'
 import type { Command, CommandArgs, Result, World } from './command.ts'
 import { integerOf } from './given.ts'
 import { flag, valued } from './options.ts'
@@ -57,7 +58,13 @@ async function containing(
   for await (const batch of valueBatches(world.zk, paths)) {
     await mapMany(batch, async path => {
       const value = await unlessSkipped(world, path, world.zk.getData(path))
-      if (value?.text.includes(text) === true) found.push(path)
+      if (value === undefined || value.data === null) return
+      const { bytes, fault } = world.decompress(value.data)
+      if (fault !== undefined)
+        world.note(
+          `Warning: the value of ${shownName(path)} ${fault}, so only its stored bytes were searched`,
+        )
+      if (decodeUtf8(bytes, 0, bytes.length).includes(text)) found.push(path)
     })
     done += batch.length
     world.progress('reading', done, paths.length)
@@ -123,7 +130,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
     does: 'searches a subtree for znodes by name or by data',
     options: {
       name: valued('pattern', 'finds znodes with this name; * is a wildcard'),
-      data: valued('text', 'finds znodes whose data contains this text'),
+      data: valued('text', 'finds znodes whose data contains this text, also if it is compressed'),
       'lost-acl': flag('finds znodes that have lost their ACL; run this as the super user'),
     },
     words: [1, 1],

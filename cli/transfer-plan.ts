@@ -9,12 +9,20 @@ import type { Job } from '../client/subtree/job.ts'
 import { isHidden } from '../client/subtree/read.ts'
 import { mapMany, unlessGone, valueBatches } from '../client/subtree/requests.ts'
 import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
-import type { AclEntry } from '../client/znodes.ts'
+import { type AclEntry, isOpenFor } from '../client/znodes.ts'
 import { isSameBytes } from '../lib/base/bytes.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.ts'
+import { Perms } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'
-import { CommandError } from './errors.ts'
+import { CommandError, EXIT_STOPPED } from './errors.ts'
+import {
+  createBytes,
+  MULTI_BYTES,
+  type SizedWrite,
+  setDataBytes,
+  type WritingJob,
+} from './request-size.ts'
 
 /**
  * The znodes to copy. Each call yields all of them again, parents first, so they needn't fit into
@@ -56,6 +64,8 @@ export interface TransferPlan {
   readonly parents: readonly string[]
   /** The sequence counter of each znode that has or had children. */
   readonly counters: ReadonlyMap<string, SequenceCounter>
+  /** The largest request that creates a missing znode, and the largest that overwrites data. */
+  readonly largest: Readonly<Partial<Record<'create' | 'setData', SizedWrite>>>
 }
 
 /**
@@ -64,6 +74,9 @@ export interface TransferPlan {
  * and its id matches no password.
  */
 export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
+
+/** Room for the two entries that a temporary ACL adds. */
+const TEMPORARY_ACL_BYTES = 80
 
 /**
  * Compares the source with the ensemble. Rejects with CommandError if a znode can't be compared.
@@ -75,13 +88,15 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
   const counters = new Map<string, SequenceCounter>()
   /** The current sequence counters of the existing znodes, except those that are 0. */
   const present = new Map<string, number>()
+  const largest: Partial<Record<'create' | 'setData', SizedWrite>> = {}
   for await (const batch of source()) {
     progress('comparing', states.size, undefined)
     const found = await compareAll(
       zk,
       batch.filter(({ path }) => states.get(folderOf(path)) !== 'missing'),
     )
-    for (const { acl, path, sequence } of batch) {
+    for (const znode of batch) {
+      const { acl, path, sequence } = znode
       if (isLostAcl(acl)) lost.push(path)
       if (states.has(path) || parents.has(path)) {
         const fault = states.has(path) ? 'occurs twice' : 'must come before its children'
@@ -105,12 +120,42 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
         for (const each of await missingParents(zk, path)) parents.add(each)
       }
       states.set(path, state)
+      if (state !== 'missing' && state !== 'otherData' && state !== 'otherBoth') continue
+      const kind = state === 'missing' ? 'create' : 'setData'
+      const bytes = requestBytes(zk.chroot, znode, kind)
+      if (bytes > (largest[kind]?.bytes ?? 0)) largest[kind] = { path, bytes }
     }
   }
   if (lost.length > 0) {
     note(`Warning: ${lostAclsText({ count: lost.length, paths: lost.sort() })} ${LOST_ACL_REMEDY}`)
   }
-  return { states, parents: [...parents], counters }
+  return { states, parents: [...parents], counters, largest }
+}
+
+function requestBytes(chroot: string, znode: Znode, kind: 'create' | 'setData'): number {
+  const { path, data, acl, sequence } = znode
+  if (kind === 'setData') return setDataBytes(chroot, path, data?.length ?? 0)
+  const mayGetTemporaryAcl = sequence !== undefined && !isOpenFor(acl, Perms.all)
+  const extraBytes = MULTI_BYTES + (mayGetTemporaryAcl ? TEMPORARY_ACL_BYTES : 0)
+  return createBytes(chroot, path, data?.length ?? 0, znode) + extraBytes
+}
+
+/**
+ * Rejects with CommandError if a znode of the plan is too large to be written. Call this before the
+ * first write, so that a copy doesn't stop halfway. A dry run only warns.
+ */
+export async function checkSizes(
+  { zk, checkSize, note }: WritingJob,
+  { largest: { create, setData } }: TransferPlan,
+  { overwrites, isDry }: { readonly overwrites: boolean; readonly isDry: boolean },
+): Promise<void> {
+  const write = overwrites && (setData?.bytes ?? 0) > (create?.bytes ?? 0) ? setData : create
+  try {
+    if (write !== undefined) await checkSize(zk, write)
+  } catch (error) {
+    if (!isDry || !(error instanceof CommandError) || error.exitCode === EXIT_STOPPED) throw error
+    note(`A real run would change nothing: ${error.message}.`)
+  }
 }
 
 /** The paths that have one of these states, parents first. */

@@ -4,6 +4,7 @@ import type { ZkClient } from '../client/client.ts'
 import { ZkError } from '../client/errors.ts'
 import type { Job } from '../client/subtree/job.ts'
 import { progressText } from './progress.ts'
+import type { WritingJob } from './request-size.ts'
 import { writeZnodes } from './transfer.ts'
 
 const ACL = [{ scheme: 'world', id: 'anyone', perms: 31 }]
@@ -29,6 +30,7 @@ class Server {
       }
     }
     const client = {
+      chroot: '',
       getData: reading({ data: null, stat: {} }),
       getAcl: reading({ acl: ACL }),
       exists: async (path: string) => (this.znodes.has(path) ? {} : undefined),
@@ -51,11 +53,12 @@ class Server {
 const SOURCE = () => [['/top', '/top/a', '/top/b'].map(path => ({ path, data: null, acl: ACL }))]
 const OPTIONS = { overwrites: false, isDry: false, stepsMax: 0 }
 
-function jobFor({ client }: Server, seen: string[]): Job {
+function jobFor({ client }: Server, seen: string[]): WritingJob {
   const progress: Job['progress'] = (what, done, total) => {
     seen.push(`${what} ${done}/${total}`)
   }
-  return { zk: client, progress, note: assert.fail, skip: path => assert.fail(path) }
+  const checkSize = async () => {}
+  return { zk: client, checkSize, progress, note: assert.fail, skip: path => assert.fail(path) }
 }
 
 test('a copy continues after a lost connection, whether or not the write was executed', async () => {

@@ -15,7 +15,9 @@ import { isOpenFor } from '../client/znodes.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { CommandError, commandError, EXIT_STOPPED, withOutcome } from './errors.ts'
 import { refuseNested } from './quotas.ts'
+import type { WritingJob } from './request-size.ts'
 import {
+  checkSizes,
   folderOf,
   isThere,
   pathsWith,
@@ -54,7 +56,7 @@ export interface WriteOptions {
  * is interrupted, calling the function again continues the work.
  */
 export async function writeZnodes(
-  job: Job,
+  job: WritingJob,
   source: Source,
   options: WriteOptions,
 ): Promise<Written> {
@@ -76,6 +78,7 @@ export async function writeZnodes(
       'nothing was changed; --overwrite changes them, --dry-run lists them',
     )
   }
+  await checkSizes(job, plan, options)
   const missing = having('missing')
   const changed = different.concat(having('unfinished'))
   const total = missing.length + changed.length

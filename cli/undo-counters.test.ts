@@ -19,7 +19,7 @@ function changesOf(numbers: number[], stepsMax: number) {
     ['/same', counter(3, 3)],
   ])
   return counterChanges(
-    { states: new Map(paths.map(path => [path, 'missing'])), parents: [], counters },
+    { states: new Map(paths.map(path => [path, 'missing'])), parents: [], counters, largest: {} },
     '',
     stepsMax,
   )

@@ -11,8 +11,10 @@ import { shownName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Result, World } from './command.ts'
 import { CommandError } from './errors.ts'
+import type { WritingJob } from './request-size.ts'
 import { isNumbered, writeBesideClients } from './transfer.ts'
 import {
+  checkSizes,
   folderOf,
   pathsWith,
   planOf,
@@ -87,7 +89,7 @@ const LISTED_MAX = 20
 const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
 
 export async function undo(
-  world: Job & Pick<World, 'confirm'>,
+  world: WritingJob & Pick<World, 'confirm'>,
   past: PastSubtree,
   { overwrites, prunes, isDry, stepsMax, restartsCounters, show }: UndoOptions,
 ): Promise<Result> {
@@ -122,6 +124,7 @@ export async function undo(
     hints,
   }
   show(planText(past, plan, isDry ? Number.POSITIVE_INFINITY : LISTED_MAX))
+  await checkSizes(world, found, { overwrites, isDry })
   if (!isDry) {
     if (!restartsCounters) refuseBrokenOrder(plan.counters)
     await confirmPlan(world, plan)

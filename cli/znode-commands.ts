@@ -4,7 +4,8 @@ import { ZkError } from '../client/errors.ts'
 import { DELETE_BATCH, deleteSubtree } from '../client/subtree/delete.ts'
 import { listedPaths, readSubtree } from '../client/subtree/paths.ts'
 import { dataJson } from '../client/subtree/znode-json.ts'
-import type { CreateOptions } from '../client/znodes.ts'
+import { indented, textOf } from '../client/values/text.ts'
+import { type CreateOptions, OPEN } from '../client/znodes.ts'
 import { hexDump } from '../lib/base/hex-dump.ts'
 import { shownName } from '../lib/base/shown.ts'
 import { encodeBase64 } from '../lib/wire/base64.ts'
@@ -15,9 +16,11 @@ import type { Command, CommandArgs, Result, World } from './command.ts'
 import { bytesOfBase64 } from './data-text.ts'
 import { CommandError } from './errors.ts'
 import { integerOf, versionOf } from './given.ts'
-import { flag, valued } from './options.ts'
+import { flag, type Options, valued } from './options.ts'
+import { createBytes, setDataBytes } from './request-size.ts'
 import { statJson, statText } from './stat-text.ts'
 import { confirmDelete } from './subtree-commands.ts'
+import { utf8Length } from './survey.ts'
 
 /** The longest TTL, because servers store it in 40 bits. */
 const TTL_MS_MAX = 0xff_ffff_ffff
@@ -53,16 +56,26 @@ function createOptions({ flags, values }: CommandArgs, acl: string | undefined):
   }
 }
 
-async function create(given: CommandArgs, { zk, note, readBytes }: World): Promise<Result> {
+async function create(given: CommandArgs, world: World): Promise<Result> {
+  const { zk, note, readBytes, checkSize } = world
   const [path = '', ...rest] = given.words
   const file = given.values.get('file')
   if (file !== undefined && rest.length > 1) throw new CommandError(BOTH)
   const options = createOptions(given, rest[file === undefined ? 1 : 0])
   const data = file === undefined ? (rest[0] ?? null) : await readBytes(file)
+  const bytes = createBytes(zk.chroot, path, lengthOf(data), {
+    ...options,
+    acl: options.acl ?? OPEN,
+  })
+  await checkSize(zk, { path, bytes })
   const created = await zk.create(path, data, { ...options, parents: given.flags.has('p') })
   // zkCli.sh 3.9 prints this message to standard error, and scripts expect it there.
   note(`Created ${shownName(created.path)}`)
   return { json: { path: created.path, stat: statJson(created.stat) } }
+}
+
+function lengthOf(data: Uint8Array | string | null): number {
+  return typeof data === 'string' ? utf8Length(data) : (data?.length ?? 0)
 }
 
 const BOTH = 'Pass the data either as an argument or with --file, not both'
@@ -98,18 +111,42 @@ function withStat(
   return (flags.has('s') ? [...lines, statText(stat, dateText)] : lines).join('\n')
 }
 
-type Style = Pick<World, 'dateText' | 'isClassic'>
+type Style = Pick<World, 'dateText' | 'isClassic' | 'decompress'>
+
+export const DECODE_OPTION: Options = {
+  decode: flag('decompresses gzip and zlib, and indents JSON and XML; --raw only decompresses'),
+}
+
+/** Returns a value as its application reads it. Throws CommandError if that isn't possible. */
+function decoded(
+  path: string,
+  data: Uint8Array,
+  { flags }: CommandArgs,
+  { decompress }: Style,
+): Uint8Array {
+  const { bytes, fault } = decompress(data)
+  if (fault !== undefined) {
+    const advice = 'get --raw without --decode prints the bytes as they are stored'
+    throw new CommandError(`The value of ${shownName(path)} ${fault}`, advice)
+  }
+  if (['raw', 'b', 'x'].some(flag => flags.has(flag))) return bytes
+  const text = indented(textOf(bytes) ?? '')
+  return text === undefined ? bytes : plainUtf8Bytes(text)
+}
 
 /** The result of `get`. */
 export function dataResult(
   path: string,
-  { data, text, stat }: { data: Uint8Array | null; text: string; stat: Stat },
+  { data: stored, stat }: { data: Uint8Array | null; stat: Stat },
   given: CommandArgs,
   style: Style,
 ): Result {
   const isExact = given.flags.has('raw')
   const isFormatted = ['s', 'b', 'x'].some(flag => given.flags.has(flag))
   if (isExact && isFormatted) throw new CommandError('--raw cannot be combined with -s, -b or -x')
+  const data =
+    stored !== null && given.flags.has('decode') ? decoded(path, stored, given, style) : stored
+  const text = data === null ? '' : decodeUtf8(data, 0, data.length)
   const hasValue = isExact || !(isFormatted || style.isClassic)
   return {
     value: hasValue ? { bytes: data ?? new Uint8Array(0), isExact } : undefined,
@@ -173,7 +210,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     },
   },
   get: {
-    usage: '[-s] [-w] [-b] [-x] path [--raw]',
+    usage: '[-s] [-w] [-b] [-x] path [--raw] [--decode]',
     does: 'prints the data of a znode',
     options: {
       s: flag('also prints the stat'),
@@ -181,6 +218,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
       b: flag('prints the data as Base64'),
       x: flag('prints the data as a hex dump'),
       raw: flag('prints the exact bytes of the data, without a trailing newline'),
+      ...DECODE_OPTION,
     },
     words: [1, 2],
     pathAt: 0,
@@ -206,7 +244,9 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     run: async (given, world) => {
       const [path = ''] = given.words
       const data = await dataToSet(given, world)
-      const stat = await world.zk.setData(path, data, { version: versionOf(given) })
+      const { zk, checkSize } = world
+      await checkSize(zk, { path, bytes: setDataBytes(zk.chroot, path, lengthOf(data)) })
+      const stat = await zk.setData(path, data, { version: versionOf(given) })
       const json = { path, stat: statJson(stat) }
       return given.flags.has('s') ? { text: statText(stat, world.dateText), json } : { json }
     },

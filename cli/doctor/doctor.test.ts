@@ -24,7 +24,7 @@ function brief(findings: readonly Finding[]): string {
 
 function ofZnodes(...stats: readonly Partial<Stat>[]): string {
   const checks = new ZnodeChecks(
-    { maxBufferBytes: 1000, enforcesQuota: true, areOurs: false },
+    { maxBufferBytes: 1000, maxBufferSource: 'members', enforcesQuota: true, areOurs: false },
     NOW_MS,
   )
   const usual = {
@@ -203,6 +203,7 @@ test('each risky setting or count of a member is one finding', () => {
   }
   assert.deepEqual(serversOf([sound, strict], undefined), {
     maxBufferBytes: 500,
+    maxBufferSource: 'members',
     enforcesQuota: false,
     areOurs: true,
   })
@@ -291,11 +292,13 @@ test('each member is checked, and what it does not report is named', () => {
   const strict = { ...examined(1), properties: { 'zookeeper.enforceQuota': 'TRUE' } }
   assert.deepEqual(serversOf([strict, silent], 7), {
     maxBufferBytes: 7,
+    maxBufferSource: 'client',
     enforcesQuota: true,
     areOurs: false,
   })
   assert.deepEqual(serversOf([silent], undefined), {
     maxBufferBytes: 0xfffff,
+    maxBufferSource: 'default',
     enforcesQuota: undefined,
     areOurs: false,
   })

@@ -4,6 +4,7 @@ import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amount
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
 import { DELAY_REMEDIES, findingText } from '../../lib/wire/slow-members.ts'
+import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
@@ -35,7 +36,6 @@ export interface Examined {
   readonly certificate: Validity | undefined
 }
 
-const DEFAULT_MAX_BUFFER = 0xfffff
 const FORECAST_MAX_MS: number = 30 * DAY_MS
 /**
  * Limits how far a forecast looks ahead, as a multiple of the period over which growth was
@@ -82,7 +82,9 @@ export function serversOf(members: readonly Examined[], ownMaxBuffer: number | u
   )
   const buffers = reported.map(each => Number(each['jute.maxbuffer']) || DEFAULT_MAX_BUFFER)
   const isOn = (each: Answer): boolean => /^true$/i.test(String(each['zookeeper.enforceQuota']))
+  const fallback = reported.length === 0 ? 'default' : 'members'
   return {
+    maxBufferSource: ownMaxBuffer === undefined ? fallback : 'client',
     maxBufferBytes:
       ownMaxBuffer ?? (reported.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
     // Quotas count as enforced only if all members that answered enforce them, because any voter

@@ -6,17 +6,24 @@ import type { Job } from '../../client/subtree/job.ts'
 import { quotasWithin } from '../../client/subtree/read.ts'
 import { sequenceOf } from '../../client/subtree/sequence.ts'
 import { walkSubtree } from '../../client/walk.ts'
-import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
+import { DAY_MS, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { Largest } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { isQuotaEnforced } from '../quotas.ts'
+import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
 import { LostAclCheck } from './lost-acls.ts'
 import { type Check, type Finding, levelIn, type Report } from './report.ts'
+import { NEAR, ofBuffer, type Sized, sizeFinding } from './sizes.ts'
 
 /** What the checks know about the members. */
 export interface Servers {
   readonly maxBufferBytes: number
+  /**
+   * Where `maxBufferBytes` comes from: the user's own setting for clients, the members' answers, or
+   * the default if neither is available.
+   */
+  readonly maxBufferSource: 'client' | 'members' | 'default'
   /** Whether the members enforce quotas, or undefined if no AdminServer has reported it. */
   readonly enforcesQuota: boolean | undefined
   /** True if all members are known to run zkcluster rather than Apache ZooKeeper. */
@@ -24,8 +31,6 @@ export interface Servers {
 }
 
 const COUNTER_MAX: number = 2 ** 31 - 1
-/** A value is reported once it reaches this share of its limit. */
-const NEAR = 0.75
 const QUOTA_NEAR = 0.9
 /**
  * A counter that will overflow within this time is reported even if it hasn't reached the usual
@@ -51,6 +56,8 @@ export class ZnodeChecks {
    * that closes the session.
    */
   readonly #ephemeralBytes = new Map<bigint, number>()
+  /** The large values and lists. They are judged last, because the limit may not be known yet. */
+  readonly #sizes = new Map<string, Sized>()
 
   constructor(servers: Servers, nowMs: number) {
     this.#servers = servers
@@ -58,9 +65,10 @@ export class ZnodeChecks {
   }
 
   znode(znode: SeenZnode): void {
-    const { path, stat } = znode
+    const { path, stat, listBytes } = znode
     const { ephemeralOwner: owner } = stat
-    this.#checkSizes(znode)
+    this.#keepSize({ check: 'child-list', path, bytes: listBytes, count: stat.numChildren })
+    this.#keepSize({ check: 'value', path, bytes: stat.dataLength })
     this.#checkCounter(znode, 'sequence', 'sequence counter', sequenceOf(stat))
     this.#checkCounter(znode, 'version', 'version', stat.version >>> 0)
     this.#checkCounter(znode, 'version', 'ACL version', stat.aversion >>> 0)
@@ -68,9 +76,26 @@ export class ZnodeChecks {
     this.#ephemeralBytes.set(owner, (this.#ephemeralBytes.get(owner) ?? 0) + 4 + utf8Length(path))
   }
 
+  /** Adds sizes that members have reported, unless those znodes were already read. */
+  reported(sizes: readonly Sized[]): void {
+    for (const sized of sizes) this.#keepSize(sized)
+  }
+
+  /** The largest size that `findings` compares with `jute.maxbuffer`. */
+  get largestBytes(): number {
+    const sizes = [...this.#sizes.values()].map(({ bytes }) => bytes)
+    return [...sizes, ...this.#ephemeralBytes.values()].reduce((a, b) => Math.max(a, b), 0)
+  }
+
   /** Returns the findings. Call this once, after the last znode. */
-  findings(): readonly Finding[] {
-    for (const [session, bytes] of this.#ephemeralBytes) this.#checkEphemerals(session, bytes)
+  findings(maxBufferBytes: number = this.#servers.maxBufferBytes): readonly Finding[] {
+    for (const sized of this.#sizes.values()) {
+      const finding = sizeFinding(sized, maxBufferBytes, this.#servers.maxBufferSource === 'client')
+      if (finding !== undefined) this.#add(sized.bytes / maxBufferBytes, finding)
+    }
+    for (const [session, bytes] of this.#ephemeralBytes) {
+      this.#checkEphemerals(session, bytes, maxBufferBytes)
+    }
     return [...this.#worst].flatMap(([check, { items }]) => {
       const more = (this.#counts.get(check) ?? 0) - items.length
       return items.map(([, finding], i) => {
@@ -82,34 +107,10 @@ export class ZnodeChecks {
     })
   }
 
-  #checkSizes({ path, stat, listBytes }: SeenZnode): void {
-    const { maxBufferBytes } = this.#servers
-    if (listBytes >= maxBufferBytes * NEAR) {
-      const isOver = listBytes > maxBufferBytes
-      const remaining = ((maxBufferBytes - listBytes) * stat.numChildren) / listBytes
-      const when = isOver
-        ? 'Java clients cannot'
-        : `After about ${shownCount(remaining)} more, Java clients cannot`
-      this.#add(listBytes / maxBufferBytes, {
-        level: isOver ? 'problem' : 'warning',
-        check: 'child-list',
-        text:
-          `The ${shownCount(stat.numChildren)} children of ${path} make a list of ${this.#ofBuffer(listBytes)}. ` +
-          `${when} list them: each attempt breaks their connection.`,
-        remedy:
-          'Raise jute.maxbuffer in these clients. Then find out why the application keeps so many children, and delete only those that it no longer needs.',
-      })
-    }
-    if (stat.dataLength < maxBufferBytes * NEAR) return
-    this.#add(stat.dataLength / maxBufferBytes, {
-      level: stat.dataLength > maxBufferBytes ? 'problem' : 'warning',
-      check: 'value',
-      text:
-        `The value of ${path} has ${this.#ofBuffer(stat.dataLength)}. ` +
-        'A write above that limit breaks the connection of its client.',
-      remedy:
-        'Raise jute.maxbuffer on all members first, and then in the clients. Or configure the application to store less in this znode.',
-    })
+  #keepSize(sized: Sized): void {
+    const key = `${sized.check} ${sized.path}`
+    const leastBytes = Math.min(this.#servers.maxBufferBytes, DEFAULT_MAX_BUFFER) * NEAR
+    if (sized.bytes >= leastBytes && !this.#sizes.has(key)) this.#sizes.set(key, sized)
   }
 
   #checkCounter({ path, stat }: SeenZnode, check: Check, name: string, count: number): void {
@@ -141,23 +142,17 @@ export class ZnodeChecks {
     })
   }
 
-  #checkEphemerals(session: bigint, bytes: number): void {
-    const { maxBufferBytes } = this.#servers
+  #checkEphemerals(session: bigint, bytes: number, maxBufferBytes: number): void {
     if (bytes < maxBufferBytes * NEAR) return
     this.#add(bytes / maxBufferBytes, {
       level: bytes > maxBufferBytes ? 'problem' : 'warning',
       check: 'ephemerals',
       text:
-        `The ephemeral znodes of session ${hex(session)} have paths of ${this.#ofBuffer(bytes)}. ` +
+        `The ephemeral znodes of session ${hex(session)} have paths of ${ofBuffer(bytes, maxBufferBytes)}. ` +
         'An Apache leader lists them in one transaction when the session ends. Members cannot read a transaction far above that limit.',
       remedy:
         'Let the client own fewer ephemeral znodes, or set closeSessionTxn.enabled=false on all members.',
     })
-  }
-
-  #ofBuffer(bytes: number): string {
-    const percent = Math.floor((100 * bytes) / this.#servers.maxBufferBytes)
-    return `${shownBytes(bytes)}, ${percent} % of jute.maxbuffer`
   }
 
   #add(part: number, finding: Finding): void {
@@ -171,8 +166,31 @@ export class ZnodeChecks {
   }
 }
 
+/** What `zk doctor` can learn about sizes without reading the znodes. */
+export interface SizeSources {
+  /** The largest value and list that the members have reported, with paths below the chroot. */
+  readonly reported: readonly Sized[]
+  /**
+   * Estimates the members' `jute.maxbuffer` if they haven't reported it. The result may be
+   * `enoughBytes` if the limit is higher than that.
+   */
+  readonly measure: (storedBytes: number, enoughBytes: number) => Promise<number>
+}
+
+/** Checks only the sizes that the members have reported. */
+export function checkReportedSizes(servers: Servers, reported: readonly Sized[]): Report {
+  const checks = new ZnodeChecks(servers, 0)
+  checks.reported(reported)
+  return { findings: checks.findings(), unchecked: [] }
+}
+
 /** Reads every znode, and checks it. */
-export async function checkTree(job: Job, servers: Servers, nowMs: number): Promise<Report> {
+export async function checkTree(
+  job: Job,
+  servers: Servers,
+  nowMs: number,
+  sizes?: SizeSources,
+): Promise<Report> {
   const checks = new ZnodeChecks(servers, nowMs)
   const acls = new LostAclCheck()
   let firstDenied: string | undefined
@@ -192,7 +210,14 @@ export async function checkTree(job: Job, servers: Servers, nowMs: number): Prom
   })
   const more = denied > 1 ? ` and ${shownCount(denied - 1)} more` : ''
   const unchecked = denied === 0 ? [] : [`${firstDenied}${more}, which you may not read.`]
-  return { findings: [...acls.findings(), ...checks.findings()], unchecked }
+  checks.reported(sizes?.reported ?? [])
+  const { largestBytes } = checks
+  const isLimitNeeded =
+    servers.maxBufferSource === 'default' && largestBytes >= DEFAULT_MAX_BUFFER * NEAR
+  const measured = isLimitNeeded
+    ? await sizes?.measure(largestBytes, Math.ceil(largestBytes / NEAR) + 1)
+    : undefined
+  return { findings: [...acls.findings(), ...checks.findings(measured)], unchecked }
 }
 
 export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Promise<Report> {

@@ -276,6 +276,7 @@ test('doctor names a root that everyone may change, and a quota that is full', a
     const { findings } = await checkQuotas(zk.withChroot('/doctor'), {
       enforcesQuota,
       maxBufferBytes: 1,
+      maxBufferSource: 'members',
       areOurs: true,
     })
     match(findings.map(({ level, text }) => `${level} ${text}`).join('\n'), expected)
@@ -470,7 +471,12 @@ test('walks name the znodes that they may not read, and find lost ACLs', async t
   })
   await using guest = await connect(`${at}/walk`)
   const job = { zk: guest, note: () => {}, skip: () => {}, progress: () => {} }
-  const servers = { maxBufferBytes: 1000, enforcesQuota: true, areOurs: true }
+  const servers = {
+    maxBufferBytes: 1000,
+    maxBufferSource: 'members',
+    enforcesQuota: true,
+    areOurs: true,
+  } as const
   const report = await checkTree(job, servers, 0)
   partialDeepStrictEqual(report, {
     findings: [{ check: 'value' }],
@@ -502,6 +508,7 @@ test('doctor warns of soft quotas, and of bytes that are nearly used up', async 
   const { findings } = await checkQuotas(zk.withChroot('/near'), {
     enforcesQuota: true,
     maxBufferBytes: 1,
+    maxBufferSource: 'members',
     areOurs: true,
   })
   match(
@@ -527,7 +534,7 @@ async function undone(
   let out = ''
   const show = (text: string) => void (out += `${text}\n`)
   const { text } = await undo(
-    { zk, confirm, note: show, skip: () => {}, progress: () => {} },
+    { zk, confirm, checkSize: async () => {}, note: show, skip: () => {}, progress: () => {} },
     {
       top: all[0]!.path,
       znodes: () => [all],

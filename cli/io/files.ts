@@ -18,13 +18,22 @@ async function streamOf(path: string): Promise<Readable> {
   return createReadStream(path)
 }
 
-/** Reads a file's raw bytes. Rejects as soon as there are more than `maxBytes`. */
-export async function readBytes(path: string, maxBytes: number): Promise<Uint8Array> {
+/**
+ * Reads a file's raw bytes. If there are more than `firstMaxBytes`, `raise` is asked once for a
+ * higher limit. Rejects as soon as the limit is exceeded.
+ */
+export async function readBytes(
+  path: string,
+  firstMaxBytes: number,
+  raise?: () => Promise<number>,
+): Promise<Uint8Array> {
+  let maxBytes = firstMaxBytes
   const parts: Buffer[] = []
   let size = 0
   for await (const part of (await streamOf(path)) as AsyncIterable<Buffer>) {
     parts.push(part)
     size += part.length
+    if (size > maxBytes && maxBytes === firstMaxBytes) maxBytes = (await raise?.()) ?? maxBytes
     if (size <= maxBytes) continue
     const advice = 'jute.maxbuffer limits a value, on the servers and in CLIENT_JVMFLAGS'
     throw new CommandError(`${shownName(path)} has more than ${maxBytes} bytes`, advice)

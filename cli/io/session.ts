@@ -23,9 +23,11 @@ import { resolvePath } from '../working-path.ts'
 import { asksForHelp, hasOption, parseCommand } from './arguments.ts'
 import { PAST_TOOLS } from './backups/backup-tools.ts'
 import { COMMAND_NAMES, FORMS, formsOf, LOCAL, type LocalName, PROGRAM } from './catalog.ts'
+import { decompress } from './decompress.ts'
 import { openText, readBytes, writeNew } from './files.ts'
 import { CommandRun } from './run.ts'
 import type { Settings } from './settings.ts'
+import { acceptsSize, checkSize, type Probed, REQUEST_MAX_BYTES } from './size-probe.ts'
 import { dateText, type Terminal } from './terminal.ts'
 import { TOOLS } from './tools.ts'
 
@@ -46,8 +48,11 @@ export interface SessionOptions {
   readonly isInteractive?: boolean
 }
 
-/** The default of jute.maxbuffer. */
-const VALUE_MAX_BYTES = 0xfffff
+/**
+ * More of a file is read only if the members accept that much. Reading the wrong file could
+ * otherwise exhaust the memory of a member's container.
+ */
+const FILE_BYTES = 16 << 20
 
 /** The names of states and events in zkCli.sh. */
 const STATES: Readonly<Record<SessionState, string>> = {
@@ -72,6 +77,8 @@ export class Session {
   readonly #options: SessionOptions
   #server: string
   #zk: ZkClient | undefined
+  /** The connect string of each client that this session has opened. */
+  readonly #addresses = new WeakMap<ZkClient, string>()
   #printsWatches = true
   #here: string | undefined
   #before = '/'
@@ -120,8 +127,8 @@ export class Session {
     await this.#zk?.close()
     if (server !== this.#server && this.#here !== undefined) this.#here = '/'
     this.#server = server
-    const { settings, terminal, isClassic, isInteractive = false } = this.#options
-    const zk = await connect(server, { ...settings.options, renew: isInteractive, signal })
+    const { terminal, isClassic, isInteractive = false } = this.#options
+    const zk = await this.#connect(server, signal, isInteractive)
     this.#zk = zk
     zk.on('state', state => {
       if (!isInteractive) return
@@ -317,6 +324,11 @@ export class Session {
         'name a file',
       )
     }
+    const probed = (client: ZkClient): Probed => ({
+      zk: client,
+      addresses: this.#addresses.get(client) ?? this.#server,
+      options: { ...settings.options, signal },
+    })
     return {
       zk,
       isClassic,
@@ -330,12 +342,17 @@ export class Session {
         this.#printEvent(`state:SyncConnected type:${type} path:${shownName(path)} zxid: -1`)
       },
       dateText,
+      decompress,
+      checkSize: async (target, write) => {
+        await checkSize(probed(target), write)
+        signal.throwIfAborted()
+      },
       readFile: path => (checked(path) === '-' ? readFileSync(0, 'utf8') : readText(path)),
       readBytes: async path => {
-        const bytes = await readBytes(
-          checked(path),
-          settings.options.requestMaxBytes ?? VALUE_MAX_BYTES,
-        )
+        const own = settings.options.requestMaxBytes
+        const raise = async (): Promise<number> =>
+          own ?? ((await acceptsSize(probed(zk), FILE_BYTES)) ? REQUEST_MAX_BYTES : FILE_BYTES)
+        const bytes = await readBytes(checked(path), own ?? FILE_BYTES, raise)
         signal.throwIfAborted()
         return bytes
       },
@@ -352,8 +369,24 @@ export class Session {
     }
   }
 
+  /**
+   * Opens a client. Unless the user has set `jute.maxbuffer`, it doesn't have the library's default
+   * limit, because commands check large writes against the members' limit instead (`checkSize`).
+   */
+  async #connect(
+    addresses: string,
+    signal: AbortSignal | undefined,
+    renew: boolean,
+  ): Promise<ZkClient> {
+    const { options } = this.#options.settings
+    const requestMaxBytes = options.requestMaxBytes ?? REQUEST_MAX_BYTES
+    const zk = await connect(addresses, { ...options, requestMaxBytes, renew, signal })
+    this.#addresses.set(zk, addresses)
+    return zk
+  }
+
   async #open(addresses: string, { signal }: CommandRun, opened: Opened[]): Promise<ZkClient> {
-    const other = await connect(addresses, { ...this.#options.settings.options, signal })
+    const other = await this.#connect(addresses, signal, false)
     opened.push(other)
     return other
   }

@@ -1,7 +1,7 @@
 /** The types for CLI commands that may be able to run without a ZooKeeper session. */
 
-import type { Job } from '../../client/subtree/job.ts'
 import type { Command, CommandArgs, Result } from '../command.ts'
+import type { WritingJob } from '../request-size.ts'
 import type { Settings } from './settings.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -20,7 +20,7 @@ export interface ToolWorld {
    * normally uses the user's session. If `addresses` is given, the client gets a new session
    * instead, which ends with the command.
    */
-  readonly job: (addresses?: string) => Promise<Job>
+  readonly job: (addresses?: string) => Promise<WritingJob>
 }
 
 export interface Tool extends Omit<Command, 'run'> {

@@ -195,3 +195,27 @@ test('znodes get their ACLs and hard quotas, and a removal takes nothing else al
     tree.close()
   }
 })
+
+test('a subtree with a value and a list above the default jute.maxbuffer is managed and removed', async () => {
+  const requestMaxBytes = 4 << 20
+  await using server = await startServer({
+    config: { ...config, 'jute.maxbuffer': requestMaxBytes },
+  })
+  await using zk = await connect(server.connectString, { ...asSuperUser(AS), requestMaxBytes })
+  await zk.create('/pinot', new Uint8Array(3 << 20))
+  await Promise.all(
+    Array.from({ length: 300 }, (_, i) => zk.create(`/pinot/${i}`.padEnd(10_000, 's'))),
+  )
+  const tree = new TreeClient(Number(server.connectString.split(':')[1])).open(HOST, AS)
+  try {
+    await tree.ensure('/pinot', [{ scheme: 'world', id: 'anyone', perms: 1 }])
+    deepEqual(await tree.setQuota('/pinot', { znodes: 999, bytes: 9 << 20 }), {
+      znodes: 301,
+      bytes: 3 << 20,
+    })
+    equal(await tree.remove('/pinot', []), true)
+    equal(await zk.exists('/pinot'), undefined)
+  } finally {
+    tree.close()
+  }
+})

@@ -31,6 +31,7 @@ export const SLOW_FILES: readonly string[] = [
 
   // These tests reach the real size limits of a member.
   'cli/io/large-trees',
+  'cli/io/large-values',
   'node/pipeline/memory/large-reads',
   'node/pipeline/session-closer',
 

@@ -4,6 +4,7 @@
  */
 
 import { flag, valued } from '../../options.ts'
+import { DECODE_OPTION } from '../../znode-commands.ts'
 import type { Tool } from '../tool.ts'
 
 const HISTORY = {
@@ -94,11 +95,12 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, world) => await (await import('./restore-command.ts')).restore(given, world),
   },
   blame: {
-    usage: `[--exact] [--since time|zxid] [--to time|zxid] [--audit file,file] ${FROM} path`,
+    usage: `[--exact] [--diff] [--since time|zxid] [--to time|zxid] [--audit file,file] ${FROM} path`,
     does: 'lists the changes to a subtree, with the time, zxid, session and client of each',
     options: {
       ...HISTORY,
       exact: flag('lists only changes to this znode, not to its descendants'),
+      diff: flag('shows which lines each write has changed, also in compressed data'),
       since: valued('time|zxid', 'lists only changes from this point on'),
       to: valued('time|zxid', 'lists only changes up to this point'),
       at: valued('time|zxid', 'the same as --to'),
@@ -143,7 +145,7 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
  */
 export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
   get: {
-    usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw]`,
+    usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw] [--decode]`,
     does: 'prints the data that a znode had at an earlier time, from the backups',
     options: {
       ...HISTORY,
@@ -153,6 +155,7 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
       b: flag('prints the data as Base64'),
       x: flag('prints the data as a hex dump'),
       raw: flag('prints the exact bytes of the data, without a trailing newline'),
+      ...DECODE_OPTION,
     },
     words: [1, 1],
     pathAt: 0,

@@ -6,20 +6,23 @@ import type { Scope } from '../../../archive/scope.ts'
 import { isBeyond, NEWEST, parseTarget } from '../../../archive/target.ts'
 import { askWord } from '../../../client/io/sockets.ts'
 import { printExport } from '../../../client/subtree/export-file.ts'
-import { shownJson, shownName } from '../../../lib/base/shown.ts'
+import type { Change } from '../../../client/values/change.ts'
+import { shownJson, shownName, shownText } from '../../../lib/base/shown.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
+import type { Txn } from '../../../lib/wire/records/txn.ts'
 import type { CommandArgs, Result } from '../../command.ts'
 import { changesAt, clientIn } from '../../disk/blame.ts'
 import { txnJson, txnText } from '../../disk/txn-text.ts'
 import { CommandError } from '../../errors.ts'
 import { dataResult } from '../../znode-commands.ts'
+import { decompress } from '../decompress.ts'
 import { writeNew } from '../files.ts'
 import { findEnsemble, tlsOf } from '../members/members.ts'
 import { scopeOf } from '../memory-guard.ts'
 import { dateText } from '../terminal.ts'
 import type { ToolWorld } from '../tool.ts'
+import { EarlierValues } from './earlier-values.ts'
 import { targetOf } from './history-source.ts'
 import { find, historyOf, momentText, pathsOf, stateAt, waitMsOf, znodesOf } from './past-state.ts'
 
@@ -37,8 +40,7 @@ export async function getAt(given: CommandArgs, world: ToolWorld): Promise<Resul
   const id = find(state, full)
   const data = state.database.tree.data(id)
   const stat = state.database.tree.stat(id)
-  const text = data === null ? '' : decodeUtf8(data, 0, data.length)
-  return dataResult(path, { data, text, stat }, given, { isClassic: false, dateText })
+  return dataResult(path, { data, stat }, given, { isClassic: false, dateText, decompress })
 }
 
 export async function exportAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
@@ -66,26 +68,39 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
   const sinceZxid = since.kind === 'zxid' ? since.zxid : 0n
   const until = targetOf(given) ?? NEWEST
   const clients = await clientsOf(given, world)
+  const isExact = given.flags.has('exact')
+  const select = (txn: Txn): readonly Txn[] => {
+    const { zxid, timeMs } = txn
+    const isOutside = timeMs < sinceMs || zxid < sinceZxid || isBeyond(until, zxid, timeMs)
+    return isOutside ? [] : changesAt(txn, full, isExact)
+  }
+  const scope = (): Scope => scopeOf(full, isExact ? 'znode' : 'subtree')
+  const values = given.flags.has('diff')
+    ? await EarlierValues.load(history, sinceMs, select, scope)
+    : undefined
   let count = 0
   let stretches = 0
   await history.read(
     {
       begin: after => {
+        values?.begin()
         const gap =
           stretches++ === 0 ? 'The history begins' : 'After a gap or a restore, it continues'
         terminal.printError(`${gap} after ${hex(after)}`)
       },
       take: txn => {
-        const { zxid, timeMs } = txn
-        if (timeMs < sinceMs || zxid < sinceZxid || isBeyond(until, zxid, timeMs)) return
-        for (const change of changesAt(txn, full, given.flags.has('exact'))) {
+        for (const change of select(txn)) {
+          const diff = values?.apply(change)
           const json = txnJson(change)
           const client = clients.get(json.session)
           const session =
             client === undefined ? json.session : `${json.session} ${shownName(client)}`
-          terminal.print(
-            wantsJson ? shownJson({ ...json, client }, 0) : txnText({ ...json, session }),
-          )
+          if (wantsJson)
+            terminal.print(shownJson({ ...json, client, diff: diff && diffLines(diff) }, 0))
+          else {
+            terminal.print(txnText({ ...json, session }))
+            if (diff !== undefined) terminal.print(`${shownText(diffLines(diff).join('\n'))}\n`)
+          }
           count++
         }
       },
@@ -97,6 +112,11 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
   }
   if (count === 0) terminal.printError(`The history shows no change of ${shownName(full)}`)
   return { isPrinted: true }
+}
+
+function diffLines(change: Change): readonly string[] {
+  if (typeof change === 'string') return [`  (${change})`]
+  return change.map(({ sign, text }) => (sign === '…' ? sign : `${sign} ${text}`))
 }
 
 /**

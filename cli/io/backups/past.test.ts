@@ -1,13 +1,16 @@
 /** `blame`, `get --at`, `export --at`, `undo` and `restore`, as users type them. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { gzipSync } from 'node:zlib'
 import { ArchiveError } from '../../../archive/errors.ts'
 import type { History } from '../../../archive/history.ts'
 import { Stage } from '../../../archive/io/testing/stage.ts'
 import { newDatabase } from '../../../archive/replay.ts'
 import { WHOLE_TREE } from '../../../archive/scope.ts'
+import { connect } from '../../../client/io/index.ts'
 import { hex, NO_ZXID } from '../../../lib/wire/ids.ts'
 import { typed } from '../testing/run.ts'
 import { stateAt } from './past-state.ts'
@@ -200,4 +203,49 @@ test('a moment is found if its upload arrives just after the first attempt', asy
     read: async () => {},
   }
   equal(await stateAt(history, { kind: 'time', timeMs: 1 }, WHOLE_TREE, 0, () => {}), state)
+})
+
+test('blame --diff shows the changed lines, also in compressed data and of the first write', async () => {
+  await using stage = new Stage()
+  const { client, past } = await scene(stage)
+  const state = (second: string) => gzipSync(JSON.stringify({ a: 'ONLINE', b: second }))
+  await client.create('/state', state('ONLINE'))
+  const since = hex((await client.setData('/state', state('OFFLINE'))).mzxid)
+  await client.setData('/state', state('OFFLINE'))
+  await client.setData('/state', 'red \x1b[31m')
+  await client.delete('/state')
+
+  const { out, err } = await past(`blame --diff --since ${since} /state`)
+  match(
+    out,
+    /version 1\n {2}\{\n {4}"a": "ONLINE",\n- {3}"b": "ONLINE"\n\+ {3}"b": "OFFLINE"\n {2}\}\n/,
+    err,
+  )
+  match(out, /version 2\n {2}\(A client wrote the same data again\.\)\n/)
+  match(out, /\n\+ red \\x1b\[31m\n\n.* delete \/state\n$/)
+  const [created = ''] = (await past('blame --diff --json /state')).out.split('\n')
+  deepEqual(JSON.parse(created).diff, ['+ {', '+   "a": "ONLINE",', '+   "b": "ONLINE"', '+ }'])
+  match((await past(`get --decode --before ${since} /state`)).out, /"b": "ONLINE"/)
+})
+
+test('undo restores a znode of 3 MB without a flag, and changes nothing where it is too large', async () => {
+  await using stage = new Stage()
+  const served = await stage.serve({ 'jute.maxbuffer': 4 << 20 })
+  const running = stage.archive(served, { bufferBytes: 64 << 20 })
+  await running.reaches(0n)
+  const { connectString } = served.ensemble
+  await using client = await connect(connectString, { requestMaxBytes: 4 << 20 })
+  const data = randomBytes(3_000_000)
+  await client.create('/app/a', 'small', { parents: true })
+  const at = hex((await client.create('/app/large', data)).stat.mzxid)
+  await client.delete('/app', { recursive: true })
+  await running.reaches(client.lastZxid)
+  const undo = `undo /app --at ${at} --from ${stage.folder}`
+  match((await typed(connectString, [undo])).out, /3 created/)
+  ok(data.equals((await client.getData('/app/large')).data!))
+
+  const usual = await stage.serve()
+  const { err } = await typed(usual.ensemble.connectString, [undo])
+  match(err, /\/app\/large needs a request of 3,000,\d+ bytes, .*\n.*nothing was changed/)
+  equal(await usual.client.exists('/app'), undefined)
 })

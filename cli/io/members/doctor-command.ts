@@ -5,11 +5,14 @@
 import { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import { parseAddresses } from '../../../client/addresses.ts'
+import type { ZkClient } from '../../../client/client.ts'
 import { ZkError } from '../../../client/errors.ts'
 import { openSocket, type TlsOptions } from '../../../client/io/sockets.ts'
+import { belowTop } from '../../../client/subtree/export-file.ts'
 import { askAdmin } from '../../../lib/base/io/ask.ts'
 import type { Answer } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import { isWithin } from '../../../lib/wire/paths.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
 import type { CommandArgs, Result } from '../../command.ts'
@@ -24,8 +27,17 @@ import {
 } from '../../doctor/members.ts'
 import { merged, type Report, reportText } from '../../doctor/report.ts'
 import { checkRoot } from '../../doctor/root.ts'
-import { checkQuotas, checkTree, type Servers, unlessDenied } from '../../doctor/znodes.ts'
+import { reportedSizes, type Sized } from '../../doctor/sizes.ts'
+import {
+  checkQuotas,
+  checkReportedSizes,
+  checkTree,
+  type Servers,
+  type SizeSources,
+  unlessDenied,
+} from '../../doctor/znodes.ts'
 import { type MemberStatus, UNLOCATED } from '../../status.ts'
+import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolWorld } from '../tool.ts'
 import { adminPortsOf, ensembleStatus, portFor, tlsOf } from './members.ts'
 import { withUnlisted } from './unlisted-observers.ts'
@@ -61,13 +73,14 @@ export async function doctor(
   const addresses = isFromFile
     ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
     : undefined
+  const reported = members.flatMap(({ outlook }) => reportedSizes(outlook))
   const report = merged([
     checkEnsemble(status),
     checkMembers(members, Date.now()),
     checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)
-      ? await checkZnodes(world, addresses, servers, flags.has('quick'))
+      ? await checkZnodes(world, addresses, servers, reported, flags.has('quick'))
       : [{ findings: [], unchecked: ['znodes, because no member serves.'] }]),
   ])
   const hasProblem = report.findings.some(({ level }) => level === 'problem')
@@ -78,6 +91,7 @@ async function checkZnodes(
   world: ToolWorld,
   addresses: string | undefined,
   servers: Servers,
+  reported: readonly Sized[],
   isQuick: boolean,
 ): Promise<readonly Report[]> {
   const reports: Report[] = []
@@ -86,8 +100,11 @@ async function checkZnodes(
     const job = await world.job(addresses)
     reports.push(await unlessDenied('the ACL of /', checkRoot(job.zk)))
     reports.push(await unlessDenied('quotas', checkQuotas(job.zk, servers)))
-    if (isQuick) reports.push({ findings: [], unchecked: [`${sizes}, because of --quick.`] })
-    else reports.push(await unlessDenied(sizes, checkTree(job, servers, Date.now())))
+    const sources = sizeSources(world, job.zk, addresses, reported)
+    if (isQuick) {
+      const { findings } = checkReportedSizes(servers, sources.reported)
+      reports.push({ findings, unchecked: [`${sizes} of each znode, because of --quick.`] })
+    } else reports.push(await unlessDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
     if (!(error instanceof ZkError)) throw error
     const text = `The znodes cannot be read: ${error.message}.`
@@ -98,6 +115,22 @@ async function checkZnodes(
     })
   }
   return reports
+}
+
+function sizeSources(
+  { settings: { server, options }, signal }: ToolWorld,
+  zk: ZkClient,
+  addresses: string | undefined,
+  reported: readonly Sized[],
+): SizeSources {
+  const top = zk.chroot || '/'
+  const ensemble = { zk, addresses: addresses ?? server, options: { ...options, signal } }
+  return {
+    reported: reported
+      .filter(({ path }) => isWithin(path, top))
+      .map(sized => ({ ...sized, path: belowTop(sized.path, top) })),
+    measure: (storedBytes, enoughBytes) => measureMaxBuffer(ensemble, storedBytes, enoughBytes),
+  }
 }
 
 async function examineListed(

@@ -1,6 +1,6 @@
 /** The commands of `zk` for subtrees, which rely on details of how servers answer. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after } from 'node:test'
@@ -76,7 +76,11 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
     const znodes: Znode[] = []
     for await (const batch of readZnodes(job, '/ro', assert.fail)) znodes.push(...batch)
     const source = () => znodes.map(znode => [{ ...znode, path: `/half${znode.path}` }])
-    const writing = writeZnodes(job, source, { overwrites: false, isDry: false, stepsMax: 0 })
+    const writing = writeZnodes({ ...job, checkSize: async () => {} }, source, {
+      overwrites: false,
+      isDry: false,
+      stepsMax: 0,
+    })
     await assert.rejects(writing, /1 of 3 znodes are written, up to 1 with a temporary ACL/)
     await zk.close()
     for (const top of ['/ro2', '/half/ro']) {
@@ -112,4 +116,24 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
     )
     await zk.close()
   })
+})
+
+suite('zk with large znodes', { jvm: { 'jute.maxbuffer': 2_000_000 } }, item => {
+  item(
+    "a write can use the server's limit to the last byte, without a flag",
+    async ({ server }) => {
+      const file = join(FOLDER, `${server.port}.bin`)
+      const set = async (bytes: number) => {
+        writeFileSync(file, Buffer.alloc(bytes))
+        return await typed(server.connectString, [`set /large --file ${file}`])
+      }
+      await typed(server.connectString, ['create /large'])
+      const maxBytes = 2_000_000 - 20 - '/large'.length
+      assert.deepEqual(await set(maxBytes), { out: '', err: '', exitCode: 0 })
+      assert.match(
+        (await set(maxBytes + 1)).err,
+        /2,000,001 bytes, which is more than jute.maxbuffer/,
+      )
+    },
+  )
 })
