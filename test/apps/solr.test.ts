@@ -9,6 +9,7 @@ import { until } from '../interop/harness/wait.ts'
 import { STEP_MS } from './jvm.ts'
 import { Pair } from './pair.ts'
 import { type Application, type Scene, testApplication } from './scenario.ts'
+import { CONFIGSET } from './solr-configset.ts'
 
 /** The lines of Solr's own solr.xml that matter here. */
 const SOLR_XML = `<solr><solrcloud>
@@ -18,22 +19,6 @@ const SOLR_XML = `<solr><solrcloud>
   <int name="zkClientTimeout">30000</int>
   <str name="zkACLProvider">\${zkACLProvider}</str>
 </solrcloud></solr>`
-
-const CONFIGSET = {
-  'solrconfig.xml': `<config>
-  <luceneMatchVersion>9.12</luceneMatchVersion>
-  <schemaFactory class="ClassicIndexSchemaFactory"/>
-  <updateHandler class="solr.DirectUpdateHandler2"><updateLog/></updateHandler>
-  <requestHandler name="/select" class="solr.SearchHandler"/>
-</config>`,
-  'schema.xml': `<schema name="writes" version="1.7">
-  <fieldType name="string" class="solr.StrField"/>
-  <fieldType name="long" class="solr.LongPointField"/>
-  <field name="id" type="string"/>
-  <field name="_version_" type="long"/>
-  <uniqueKey>id</uniqueKey>
-</schema>`,
-}
 
 interface Replica {
   readonly node_name: string
